@@ -46,6 +46,7 @@ let package = Package(
         .executable(name: "lbd", targets: ["lbd"]),
         // For the fuzzers, which are a package of their own.
         .library(name: "Wire", targets: ["Wire"]),
+        .library(name: "Apps", targets: ["Apps"]),
         .library(name: "ARP", targets: ["ARP"]),
         .library(name: "BGP", targets: ["BGP"]),
         .library(name: "Forwarding", targets: ["Forwarding"]),
@@ -167,7 +168,7 @@ let package = Package(
         module(
             "Apps", in: "Features",
             dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
-            swiftSettings: small),
+            swiftSettings: small + optimized),
         module(
             "Notifications", in: "Features",
             dependencies: [
@@ -304,7 +305,7 @@ let package = Package(
             dependencies: [
                 "Wire", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Model", "Discovery",
                 "Liveness", "ClusterState", "Membership", "Allocation", "Layer2", "Balancer", "Reporting", "Bypass",
-                "Connections", "PortMapping", "Rescheduling", "TestTier",
+                "Connections", "PortMapping", "Rescheduling", "Apps", "Notifications", "TestTier",
             ],
             swiftSettings: optimized),
     ],

@@ -13,6 +13,7 @@ let package = Package(
     dependencies: [.package(name: "lbd", path: "../..")],
     targets: [
         fuzzer("FuzzARP", over: "ARP"),
+        fuzzer("FuzzApps", over: "Apps"),
         fuzzer("FuzzBFD", over: "BGP"),
         fuzzer("FuzzBGP", over: "BGP"),
         fuzzer("FuzzBalancer", over: "Balancer"),

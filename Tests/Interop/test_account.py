@@ -4,6 +4,7 @@ import contextlib
 import html
 import json
 import re
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -58,7 +59,10 @@ def shared(request, folder):
 def home(request, shared):
     use(request, shared)
     wait_until_all_is_well(shared)
-    return shared
+    # A fault within 30 s of the last one would continue its incident.
+    time.sleep(max(0, getattr(shared, "settled_at", 0) - time.monotonic()))
+    yield shared
+    shared.settled_at = time.monotonic() + 34
 
 
 # What the client gets, and what each outlet says: the names of the apps that are down.
@@ -262,10 +266,10 @@ def test_one_dead_node_is_one_line_of_the_history_and_leaves_no_error(home):
         node.wait_for_death(home.nodes[WORKER])
         wait_for_agreement(home, ON_WORKER, [f"{WORKER} is unreachable"])
         (incident,) = node.status()["incidents"]
-        actions = f"lbd sends the traffic of Web to other nodes. The addresses of {WORKER} have failed over."
+        actions = "lbd sends the traffic of Web to other nodes."
         assert incident["effects"].endswith(actions)
     wait_until_all_is_well(home)
-    node.wait_for_line(f"^{WORKER} was unreachable .* are up again", since=marks[WATCHER])
+    node.wait_for_line(f"^{WORKER} was unreachable .* are up again", since=marks[WATCHER], timeout=60)
     texts = [each["text"] for each in json.loads(node.command("status", "--history", "--json"))[count:]]
     states = [text for text in texts if re.match(rf'(gossip: member |node )?"?{WORKER}"? is', text)]
     assert states == [f"{WORKER} is unreachable"]

@@ -350,6 +350,13 @@ def test_a_hung_pod_is_not_blamed_on_a_policy(site: PodCluster) -> None:
         found = eventually("the warning", lambda: not connected([flow]) and _warnings(site, NFTABLES, pod.name))
         assert len(found) == 1 and "replies neither to clients nor to the node itself" in found[0], found
         assert not [line for line in site.nodes[NFTABLES].process.lines(marks[NFTABLES]) if "NetworkPolicy" in line]
+
+        def states() -> set[str]:
+            apps = [app for node in site.nodes.values() for app in node.status()["apps"]]
+            return {app["state"] for app in apps if app["name"] == "Stopped"}
+
+        # Only the pod's own node sees it fail, and tells the others.
+        eventually("no node calls it up", lambda: states() <= {"down", "unknown"} and "down" in states())
     finally:
         pod.process.signal(signal.SIGCONT)
     eventually("its end", lambda: not _warnings(site, NFTABLES, pod.name), 30)

@@ -18,6 +18,8 @@ from lab.waiting import eventually
 
 TIME = r"(?:\w+ \d+, )?\d\d:\d\d \w+"
 SPAN = rf"(?:from {TIME} to {TIME}|at {TIME} for \d+ s)"
+END = rf"(?: Apps were down until {TIME}\.)?"
+CLOCK = r"(?: \(\w+'s clock is not synchronized\.\))?"
 TURN_SECONDS = 20
 """Longer than another node waits for the one that sends."""
 
@@ -31,7 +33,7 @@ def notifying(cluster, url, folder, **settings):
             node.process.argv = resolver.using(node.process.argv)
             node.restart()
         for node in cluster.nodes.values():
-            eventually("the lookup", lambda: "notification-server" in node.saved.read_text())
+            eventually("the lookup", lambda: node.saved.exists() and "notification-server" in node.saved.read_text())
             eventually("the lists", lambda: "risks" in node.status())
         cluster.wait_fit()
         yield resolver
@@ -70,7 +72,7 @@ def test_the_leader_dies_with_the_dns_server(home, tmp_path):
         resolver.process.signal(signal.SIGSTOP)
         home.lan.isolate(name)
         (first,) = wait_for(server, 1)
-        assert re.match(rf"{name} is unreachable since {TIME}\. Pi-hole is down, because no other node can", first)
+        assert re.match(rf"{name} is unreachable since {TIME}\. Pi-hole is down, because it runs only there", first)
         for node in others:
             node.restart()
         time.sleep(TURN_SECONDS)
@@ -79,8 +81,30 @@ def test_the_leader_dies_with_the_dns_server(home, tmp_path):
         # The node that was cut off has an incident of its own.
         time.sleep(TURN_SECONDS + 5)
         _, last = server.messages()
-        assert re.fullmatch(rf"Resolved: {name} was unreachable {SPAN}\. Pi-hole is up again\.", last)
+        assert re.fullmatch(rf"Resolved: {name} was unreachable {SPAN}\.{END} Pi-hole is up again\.{CLOCK}", last)
         assert_secret(home.nodes.values(), *home.events("home"))
+
+
+def test_a_power_cut_of_the_house_is_one_message_afterwards(home, tmp_path):
+    with Receiver(home.lan.client) as server, notifying(home, server.url, tmp_path, format="json"):
+        files = [node.saved.parent / "history/incidents.json" for node in home.nodes.values()]
+        eventually("the files", lambda: all('"hasStopped":false' in file.read_text() for file in files))
+        cut = time.time()
+        for node in home.nodes.values():
+            node.kill()
+        # The lab's nodes share one kernel, which does not boot.
+        for file in files:
+            file.write_text(json.dumps(json.loads(file.read_text()) | {"bootID": "an earlier boot"}))
+        time.sleep(10)
+        back = time.time()
+        for node in home.nodes.values():
+            node.start()
+        wait_for(server, 1)
+        time.sleep(TURN_SECONDS + 15)
+        (sent,) = map(json.loads, server.messages())
+        assert re.match(rf"Resolved: The whole cluster was off until {TIME}\. It lost power at some", sent["message"])
+        (incident,) = sent["incidents"]
+        assert incident["startUnknown"] and incident["start"] <= cut and back - 1 <= incident["end"] < back + 20
 
 
 def test_a_hiccup_and_restarts_send_nothing(home, tmp_path):
@@ -100,9 +124,14 @@ def test_a_hiccup_and_restarts_send_nothing(home, tmp_path):
 def test_a_hanging_server_delays_nothing_and_gets_the_true_times_later(home, tmp_path):
     with Receiver(home.lan.client) as server, notifying(home, server.url, tmp_path, format="json"):
         server.answers.clear()
-        marks, begun = home.marks(), time.time()
         title = "Two\r\nX-Evil: 1 \x1b"
+        home.pods("home", "idle", ["raspberry"])
         home.service("home", "idle", annotations={"lbd.io/title": title})
+        for node in home.nodes.values():
+            eventually("it is up", lambda: [app["state"] for app in node.status()["apps"]] == ["up", "up"])
+        time.sleep(1)
+        marks, begun = home.marks(), time.time()
+        home.control.delete("/api/v1/namespaces/home/pods/idle-raspberry?gracePeriodSeconds=0")
         eventually("an attempt", lambda: server.attempt_count, 60)
 
         def complaints():
@@ -112,7 +141,7 @@ def test_a_hanging_server_delays_nothing_and_gets_the_true_times_later(home, tmp
         assert_secret(home.nodes.values())
         home.pods("home", "idle", ["raspberry"])
         ended = time.time()
-        time.sleep(10)
+        time.sleep(35)
         server.answers.set()
         wait_for(server, 1, 150)
         eventually("no problem", lambda: not complaints())
@@ -176,14 +205,13 @@ def test_ntfy_hears_of_a_power_cut(request, folder, victim):
             cluster.power_off(dead)
             (first,) = wait_for(ntfy, 1)
             assert re.match(rf"{dead} is unreachable since {TIME}\. Jellyfin is down", first)
-            assert ("only control plane" in first) == (victim == "server")
             cluster.power_on(dead)
             cluster.control.start()
             pod.start()
             wait_for(ntfy, 2)
             time.sleep(TURN_SECONDS + 15)
             assert [(each["title"], each["tags"]) for each in ntfy.published()] == [
-                ("lbd", ["warning"]), ("lbd", ["white_check_mark"]),
+                ("Jellyfin is down", ["warning"]), ("Jellyfin is no longer down", ["white_check_mark"]),
             ], ntfy.messages()
             last = ntfy.messages()[1]
-            assert re.fullmatch(rf"Resolved: {dead} was unreachable {SPAN}\. Jellyfin is up again\.", last)
+            assert re.fullmatch(rf"Resolved: {dead} was unreachable {SPAN}\.{END} Jellyfin is up again\.{CLOCK}", last)

@@ -84,7 +84,7 @@ def test_a_strip_leads_to_its_incident_and_outlives_the_daemon(home: Cluster, tm
     home.lan.isolate("raspberry")
     node.wait_for_line("^raspberry is unreachable")
     home.lan.rejoin("raspberry")
-    node.wait_for_line("^raspberry was unreachable")
+    node.wait_for_line("^raspberry was unreachable", 60)
     node.stop()
     time.sleep(11)
     node.start()

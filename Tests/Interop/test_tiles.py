@@ -62,11 +62,14 @@ def test_an_ingress_is_as_well_as_its_backend(cluster):
     cluster.service(namespace, "nas", type="ExternalName", externalName="nas.example.org", selector=None)
     for name in ("photos", "nas"):
         cluster.route(namespace, name, [f"{name}.home.arpa"], cluster.address(namespace, "traefik"))
+    wait_for_tiles(cluster.lan.client, {"Photos": "starting: Not running", "Nas": "not known: May not work"})
+    cluster.pods(namespace, "photos", ["raspberry"])
+    wait_for_tiles(cluster.lan.client, {"Photos": "http://photos.home.arpa/", "Nas": "not known: May not work"})
+    time.sleep(1)
+    cluster.control.delete(f"/api/v1/namespaces/{namespace}/pods/photos-raspberry?gracePeriodSeconds=0")
     wait_for_tiles(cluster.lan.client, {"Photos": "down: Not running", "Nas": "not known: May not work"})
     text = page(cluster.lan.client)
     assert "Photos is down</h1>" in text and "its Service photos has no ready pods" in text
-    cluster.pods(namespace, "photos", ["raspberry"])
-    wait_for_tiles(cluster.lan.client, {"Photos": "http://photos.home.arpa/", "Nas": "not known: May not work"})
 
 
 def test_a_tile_is_down_with_its_node_while_kubernetes_calls_the_pod_ready(home):
@@ -118,7 +121,11 @@ def test_visitors_in_other_networks_get_links_that_resolve(single):
 
 
 def test_the_cause_and_what_is_down_fit_the_first_screen(home, tmp_path):
-    home.service("home", "z" * 63)
+    home.pods("home", "last", ["raspberry"])
+    home.service("home", "z" * 63, "last")
+    wait_for_tiles(home.lan.client, TILES | {"Z" + "z" * 62: f"http://{'z' * 63}.local/"})
+    time.sleep(1)
+    home.control.delete("/api/v1/namespaces/home/pods/last-raspberry?gracePeriodSeconds=0")
     wait_for_tiles(home.lan.client, TILES | {"Z" + "z" * 62: "down: Not running"})
     with Browser(home.lan.client, tmp_path) as browser:
         browser.open(PAGE)
@@ -151,8 +158,9 @@ def test_the_keyboard_keeps_its_place(home, tmp_path, has_script):
         assert "Grafana" in browser.text(":focus")
         eventually("the pool", lambda: browser.press("TAB") or "6 used" in browser.text(":focus"))
         browser.press("ENTER")
-        # It has no pod, so a section with problems appears above the pools.
-        home.service("home", "new")
+        # The photos lose their pod, so a section with problems appears above the pools.
+        home.service("home", "new", "web")
+        home.control.delete("/api/v1/namespaces/home/pods/immich-raspberry?gracePeriodSeconds=0")
         if has_script:
             eventually("the change", lambda: "7 used" in browser.text("#pools") and "1 problem" in browser.text())
         else:

@@ -135,6 +135,8 @@ final class Daemon {
     var mover: MoverShell?
     /// nil unless the scenario has port forwards.
     var mapper: MapperShell?
+    /// nil unless the scenario has the oracle.
+    var reporter: ReporterShell?
     /// Whether it has taken over from the process before it.
     var hasInherited = false
     /// The addresses that it announces, and since when.
@@ -160,6 +162,7 @@ final class Daemon {
 
     /// The state saved on disk.
     var saved: Saved?
+    var host = ReportingHost()
     var savedForwards = SavedForwards()
     var remembered: [String: SocketAddress] = [:]
     var filePools: Pools?
@@ -183,6 +186,7 @@ final class Daemon {
         name = old.name
         process = old.process + 1
         saved = old.saved
+        host = old.host
         savedForwards = old.savedForwards
         remembered = old.remembered
         filePools = old.filePools
@@ -244,6 +248,7 @@ final class Daemon {
     /// Empties the state folder.
     func clearSavedState() {
         saved = nil
+        (host.incidentsFile, host.ledger) = (nil, [:])
         savedForwards = SavedForwards()
         remembered = [:]
     }

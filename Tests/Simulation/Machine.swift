@@ -26,6 +26,11 @@ final class Machine {
     /// When its kubelet begins to report after a boot, and when that last reached the API server.
     var kubeletStartsAt = Instant.zero
     var reportedAt = Instant.zero
+    /// With a slow Kubernetes: when its API server begins to work, if it has one.
+    var apiStartsAt = Instant.zero
+    /// How long it stays off after its next shutdown; nil for a random time.
+    var offTime: Duration?
+    var isMarkedUnreachable = false
     var reachesAPI = true
     /// The addresses that the API server last showed this node as ready, and since when.
     var readySince: [SocketAddress: Instant] = [:]
@@ -59,6 +64,8 @@ final class Replica: CustomStringConvertible {
     var listensFrom: Instant? = .zero
     /// Whether its program accepts nothing, while its kernel completes handshakes.
     var isHung = false
+    /// Whether its program has ended, and does not start again.
+    var hasCrashed = false
     /// Whether a NetworkPolicy drops what other nodes' daemons send it.
     var dropsProbes = false
     /// What the API server says.
@@ -86,5 +93,5 @@ final class Replica: CustomStringConvertible {
 
     var description: String { "\(address) on pi\(node + 1)" }
 
-    func listens(at now: Instant) -> Bool { listensFrom.map { $0 <= now } ?? false }
+    func listens(at now: Instant) -> Bool { !hasCrashed && listensFrom.map { $0 <= now } ?? false }
 }

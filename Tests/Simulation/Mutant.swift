@@ -26,6 +26,8 @@ struct Mutant: CustomTestStringConvertible {
         case host(HostFault)
         /// A sick node is not bypassed, or a healthy one is.
         case pods(SickNode)
+        /// lbd says something that is not true, or that the owner does not need.
+        case story(Story)
         /// A port forward leads to the next Service at its address.
         case forwardRace
     }
@@ -186,6 +188,13 @@ struct Mutant: CustomTestStringConvertible {
             $0.mutations.balancer = .blamesShieldedPods
         },
         Mutant(name: "a hung node is not bypassed", place: .pods(.hung)) { $0.mutations.installsNoTable = true },
+        Mutant(name: "an app is up while its pods hang", place: .story(.deadCard)) {
+            $0.mutations.hidesFailedPods = true
+        },
+        Mutant(name: "an incident ends before its apps are back", place: .story(.crashLoopAfterBoot)) {
+            $0.mutations.endsWithItsCause = true
+        },
+        Mutant(name: "a reboot raises an alarm", place: .story(.reboot)) { $0.mutations.hidesMaintenance = true },
         Mutant(name: "nodes behind a dead uplink win an address", place: .host(.secondSwitch)) {
             $0.mutations.balancer = .yieldsToAnyClaim
         },
@@ -243,6 +252,8 @@ struct Mutant: CustomTestStringConvertible {
             return fault.harm(seed: seed, scenario.mutations)
         case .pods(let fault):
             return fault.harm(seed: seed, scenario.mutations)
+        case .story(let story):
+            return story.falsehood(seed: seed, scenario.mutations)
         case .forwardRace:
             return World.raceForwardWithDeletion(seed: seed, scenario.mutations)
         case .calm:

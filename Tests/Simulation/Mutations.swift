@@ -15,6 +15,9 @@ struct Mutations {
     var keepsRedirects = false
     var hidesForwards = false
     var trustsServiceWatch = false
+    var hidesFailedPods = false
+    var endsWithItsCause = false
+    var hidesMaintenance = false
 
     static let nothing = Mutations()
 }

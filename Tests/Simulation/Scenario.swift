@@ -31,6 +31,8 @@ struct Scenario {
     var hasAffinity = false
     /// Whether the hosts of these pods lose power and reboot.
     var hasHostFaults = false
+    /// Whether Kubernetes is as slow after a boot as on a Pi, and marks the Nodes whose kubelets do not report.
+    var hasSlowKubernetes = false
     /// How much later than lbd a node's kube-proxy may hear of a change.
     var proxyLag = Duration.zero
     /// Whether a NetworkPolicy rejects probes from other nodes, for each listed address, even of a dead pod.
@@ -57,6 +59,10 @@ struct Scenario {
     var turmoil = Duration.seconds(25)
     /// The time without faults before the final checks. Eight seconds of it go to finding out that an address is free.
     var peace = Duration.seconds(38)
+
+    /// Whether the daemons run `Apps` and `Notifications`. The `Oracle` cannot follow requests through a router, or to
+    /// shared addresses.
+    var hasOracle: Bool { hasCluster && !hasRouter && !hasShares }
 
     /// Has the addresses leased, and waits until a lease that nobody renews has expired.
     mutating func useDHCP() {

@@ -28,7 +28,7 @@ enum SickNode: CaseIterable {
         let harm =
             [.policy, .slowApp, .rollouts].contains(self)
             ? harmOfDoubt(on: node, &world) : harmOfFault(on: node, &world)
-        return harm ?? world.checker.violation
+        return world.checker.violation ?? harm
     }
 
     private func harmOfDoubt(on node: Int, _ world: inout World) -> String? {

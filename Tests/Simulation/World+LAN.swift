@@ -136,6 +136,7 @@ extension World {
     }
 
     private mutating func answerAtClients(_ frame: EthernetFrame) {
+        if oracle.isRouterOff, frame.packet.targetProtocolAddress == Client.gateway { return }
         guard let (asker, answer) = clients.lazy.compactMap({ $0.makeReply(to: frame) }).first,
             let daemon = daemons.first(where: { $0.hardwareAddress == asker }),
             lan.carries(from: clientIndex, to: daemon.index, at: now), !isLost(lan)

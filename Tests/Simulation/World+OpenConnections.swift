@@ -88,7 +88,7 @@ extension World {
         }
     }
 
-    private func reachesClient(_ node: Int) -> Bool {
+    func reachesClient(_ node: Int) -> Bool {
         daemons[node].isLinkUp && lan.carries(from: daemons.count, to: node, at: now)
     }
 

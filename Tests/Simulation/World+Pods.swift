@@ -30,20 +30,24 @@ extension World {
         let last = scenario.hasOpenConnections ? 1 : Int.random(in: 1...daemons.count, using: &rng)
         for (number, count) in [daemons.count, 2, last].enumerated() {
             replicas += daemons.indices.shuffled(using: &rng).prefix(count).map { Replica(service: number, node: $0) }
-            let (frontend, port) = (Replica.frontend(of: number), Service.Port(.tcp, 80))
-            var service = Service(
-                metadata: ObjectMeta(key: Self.key(of: number)), isLoadBalancer: false,
-                clusterIP: frontend.address.description, ports: [port])
-            service.proxying.ports = [Proxying.Port(name: "", port: port)]
-            service.proxying.hasAffinity = scenario.hasAffinity
-            publish(server.put(service))
-            putSlice(of: number)
+            putPodService(number)
         }
         for machine in machines where scenario.proxyLag > .zero {
             machine.proxyLag = chance(50) ? scenario.proxyLag : duration(within: scenario.proxyLag)
         }
         plan(.pods(.tick), within: Self.tick)
         if scenario.hasHostFaults { plan(.pods(.trouble), within: .seconds(20)) }
+    }
+
+    mutating func putPodService(_ number: Int) {
+        let (frontend, port) = (Replica.frontend(of: number), Service.Port(.tcp, 80))
+        var service = Service(
+            metadata: ObjectMeta(key: Self.key(of: number)), isLoadBalancer: false,
+            clusterIP: frontend.address.description, ports: [port])
+        service.proxying.ports = [Proxying.Port(name: "", port: port)]
+        service.proxying.hasAffinity = scenario.hasAffinity
+        publish(server.put(service))
+        putSlice(of: number)
     }
 
     mutating func perform(_ step: PodStep) {
@@ -60,7 +64,8 @@ extension World {
             let index = Int.random(in: daemons.indices, using: &rng)
             if Bool.random(using: &rng) { reboot(index) } else { perform(.powerOff(index)) }
         case .powerOff(let index):
-            cutPower(index, for: .seconds(3) + duration(within: chance(25) ? .seconds(70) : .seconds(12)))
+            let time = machines[index].offTime.take()
+            cutPower(index, for: time ?? .seconds(3) + duration(within: chance(25) ? .seconds(70) : .seconds(12)))
         case .powerOn(let index): boot(index)
         }
     }
@@ -135,6 +140,14 @@ extension World {
             pod.listensFrom = now.advanced(by: .seconds(1) + duration(within: .seconds(7)))
             if scenario.hasPolicy || chance(75) { pod.renumber() }
         }
+        bootClock(of: index, offSince: machine.offSince)
+        guard scenario.hasSlowKubernetes else { return }
+        // The API server lists the old pods as ready until the kubelet reports.
+        machine.apiStartsAt = now.advanced(by: .seconds(8) + duration(within: .seconds(20)))
+        machine.kubeletStartsAt = machine.apiStartsAt.advanced(by: duration(within: .seconds(14)))
+        for pod in replicas where pod.node == index {
+            pod.listensFrom = machine.kubeletStartsAt.advanced(by: duration(within: .seconds(20)))
+        }
     }
 
     /// After the last fault all hosts boot, also those that are still shutting down.
@@ -163,8 +176,13 @@ extension World {
         apiOutages[index] == nil && (machines.isEmpty || machines[index].reachesAPI)
     }
 
+    private func hasAPIServer(_ index: Int) -> Bool {
+        guard scenario.hasSlowKubernetes else { return arePodsListening(on: index) }
+        return isOn(index) && machines[index].shutdown?.hasStoppedPods != true && machines[index].apiStartsAt <= now
+    }
+
     private mutating func updatePodReadiness() {
-        let isUp = controlPlane.map(arePodsListening) ?? true
+        let isUp = controlPlane.map(hasAPIServer) ?? true
         for (index, machine) in machines.enumerated() {
             let daemon = daemons[index]
             let reaches = isUp && controlPlane.map { connects(index, $0) } ?? daemon.isLinkUp
@@ -177,6 +195,10 @@ extension World {
             let reports = reaches && machine.kubeletStartsAt <= now && machine.shutdown == nil
             if reports || !isUp { machine.reportedAt = now }
             guard reports || machine.reportedAt.advanced(by: Self.gracePeriod) <= now else { continue }
+            if scenario.hasSlowKubernetes, machine.isMarkedUnreachable == reports {
+                machine.isMarkedUnreachable = !reports
+                changeNode(index) { $0.isUnreachable = !reports }
+            }
             for pod in replicas where pod.node == index {
                 let isReady = reports && pod.listens(at: now)
                 guard isReady != pod.isReady || isReady && pod.listedAddress != pod.address else { continue }

@@ -5,6 +5,7 @@ import SWIM
 import Wire
 
 @testable import Allocation
+@testable import Apps
 @testable import Balancer
 @testable import ClusterState
 @testable import Discovery
@@ -43,6 +44,7 @@ extension World {
         daemon.handover = nil
         startBypass(of: daemon)
         startMapper(of: daemon)
+        startReporter(of: daemon)
         deliver(.links(daemon.links), to: daemon)
         reportKubeProxyHealth(to: daemon)
         reportHostCheck(to: daemon)
@@ -189,6 +191,7 @@ extension World {
         updateBypass(changes, of: daemon)
         updateMover(changes, of: daemon)
         updateMapper(changes, of: daemon)
+        if !changes.isDisjoint(with: ReviewSchedule.parts) { daemon.reporter?.schedule.markOutdated(at: now) }
         daemon.rescheduler?.update(changes, at: now)
         // First the Balancer, so that the group hears of this node when its network is known.
         if case .links = event { linksChanged(of: daemon) }
@@ -253,12 +256,15 @@ extension World {
             daemon.handover = handover
             saveBypassHandover(of: daemon)
             daemon.keptClients = daemon.announcer.clients(at: now)
-        case .exit: end(daemon.index, startsAgainWithin: .seconds(5))
+        case .exit:
+            stopReporter(of: daemon)
+            end(daemon.index, startsAgainWithin: .seconds(5))
         case .record(let record): Log.line("\(daemon.name): \(record.message)", at: now)
         case .moved(let move): Log.line("\(daemon.name) sees: \(move.description)", at: now)
         case .speak(let speaking): applyBGPDirective(speaking, by: daemon)
         case .dhcp(let event): lease(event, by: daemon)
-        case .status, .createSecret: break
+        case .status: daemon.reporter?.schedule.markOutdated(at: now)
+        case .createSecret: break
         }
     }
 

@@ -60,6 +60,7 @@ struct World {
         case forwards(ForwardStep)
         case rollout(RolloutStep)
         case restart(RestartStep)
+        case reports(ReportStep)
     }
 
     /// More steps than any run takes: a base, and an allowance per second.
@@ -125,6 +126,7 @@ struct World {
     var lastPod: UInt32 = 0
     var history = History()
     var checker = Checker()
+    var oracle = Oracle()
     var isPeaceful = false
     var lastService = 0
     var poolName = "home"
@@ -179,6 +181,7 @@ struct World {
         startPods()
         startRollouts()
         startForwards()
+        startReports()
     }
 
     /// The address ranges that the ConfigMap has had by now; they only grow.
@@ -229,6 +232,8 @@ struct World {
             let mostSteps = Self.maximumSteps.least + Self.maximumSteps.perSecond * Int(now.nanoseconds / 1_000_000_000)
             checker.require(stepCount < mostSteps, "there is no end to it", at: now)
             happen(happening)
+            // The reports change nothing that the other rules are about.
+            if case .reports = happening { continue }
             trace.mix(UInt64(bitPattern: now.nanoseconds))
             trace.mix(UInt64(server.revision))
             check()
@@ -324,6 +329,7 @@ struct World {
         case .forwards(let step): perform(step)
         case .rollout(let step): perform(step)
         case .restart(let step): perform(step)
+        case .reports(let step): perform(step)
         case .start(let index): start(index)
         case .thaw(let index): thaw(daemons[index])
         case .link(let index, let isUp): setLink(isUp, of: daemons[index])

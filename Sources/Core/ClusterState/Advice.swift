@@ -11,8 +11,6 @@ package struct Advice: CustomStringConvertible, Sendable {
         self.command = command
     }
 
-    package init(nodesDown nodes: Set<String>) { self.init(Overview.Outage(nodesDown: nodes).advice) }
-
     package var description: String { command.map { "\(text) \($0)" } ?? text }
 }
 

@@ -25,6 +25,9 @@ extension Cluster {
             let old = nodes[node.metadata.key.name]
             // L2Advertisements may choose nodes by their labels.
             if old?.labels != node.labels { turn.markAllAddressesForReconcile() }
+            if old?.isNotReady != node.isNotReady || old?.isUnschedulable != node.isUnschedulable {
+                turn.changes.insert(.nodes)
+            }
             if storeNodeReportingChange(node) || old?.taints != node.taints || old?.isUnreachable != node.isUnreachable
             {
                 turn.markEligibleNodesStale()

@@ -145,11 +145,6 @@ package struct Cluster: Sendable {
         return backends
     }
 
-    /// The nodes on which the Service `key` has endpoints, ready or not.
-    package func endpointNodes(of key: ObjectKey) -> Set<String> {
-        Set(slices.endpoints(of: key).compactMap(\.nodeName))
-    }
-
     /// How many endpoints of the Service `key` serve. A dual-stack Service has slices for each family, and the larger
     /// count is returned.
     package func servingEndpointCount(of key: ObjectKey) -> Int {

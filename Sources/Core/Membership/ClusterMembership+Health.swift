@@ -10,6 +10,9 @@ extension ClusterMembership {
     /// When the API server last delivered a Lease.
     package var lastWatchEventAt: Instant? { daemonLeases.lastWatchEventAt }
 
+    /// The problem for the status line if this node is cut off.
+    package var isolationProblem: String? { hosts.isolation.problem }
+
     /// Records what kube-proxy's health check says.
     package mutating func recordKubeProxyHealth(_ isHealthy: Bool, in turn: inout Turn) {
         dataPath.recordKubeProxyHealth(isHealthy: isHealthy, at: turn.now)

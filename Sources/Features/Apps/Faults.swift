@@ -3,36 +3,29 @@ import Model
 import Reporting
 import Wire
 
-/// Finds the fault of a Service or a route.
+/// Finds the present fault of a Service or a route.
 struct Faults {
     private let routing: Routing
     private let conditions: [String: NodeCondition]
-    /// The nodes whose incidents are open.
-    private let openNodes: Set<String>
-    /// The failed nodes with which each Service has been down until now. Kubernetes forgets an evicted pod's node.
-    private var stranded: [ObjectKey: Set<String>] = [:]
-    /// The nodes on which the bypass finds no pod of a Service that accepts connections.
-    private var unanswered: [ObjectKey: Set<String>] = [:]
+    /// What the bypass does about each Service's pods on each failed node.
+    private var bypasses: [ObjectKey: [String: NodeStatus.Bypass]] = [:]
+    private let booting: Set<String>
+    private let unanswered: Set<String>
+    private let hungPods: Set<String>
     private let lacksBGPSession: Bool
-    /// Whether no node has or had a problem, so that the pods of thousands of Services need no check.
+    /// Whether no node and no pod has a problem, so that the pods of thousands of Services need no check.
     let isCalm: Bool
 
-    init(_ status: NodeStatus, _ routing: Routing, conditions: [String: NodeCondition], open: [OpenIncident]) {
-        (self.routing, self.conditions) = (routing, conditions)
-        openNodes = Set(open.compactMap(\.incident.node))
-        for each in open {
-            guard let node = each.incident.node, conditions[node] != nil else { continue }
-            for key in each.services.compactMap({ ObjectKey($0) }) { stranded[key, default: []].insert(node) }
-        }
-        for entry in status.bypasses ?? [] where entry.state == NodeStatus.Bypass.State.down.rawValue {
-            let isRecovering: Bool = entry.cause == NodeStatus.Bypass.Cause.recovering.rawValue
-            guard isRecovering || conditions[entry.node] == .unreachable, let key = ObjectKey(entry.service) else {
-                continue
-            }
-            unanswered[key, default: []].insert(entry.node)
+    init(_ status: NodeStatus, _ situation: Situation, conditions: [String: NodeCondition]) {
+        (routing, self.conditions) = (situation.routing, conditions)
+        (booting, unanswered, hungPods) = (situation.booting, status.unansweredServices, status.hungPods)
+        for entry in status.bypasses ?? [] {
+            if let key = ObjectKey(entry.service) { bypasses[key, default: [:]][entry.node] = entry }
         }
         lacksBGPSession = !status.peers.isEmpty && !status.peers.contains { $0.state == "Established" }
-        isCalm = stranded.isEmpty && unanswered.isEmpty && conditions.values.allSatisfy { $0 == .up || $0 == .stopped }
+        isCalm =
+            bypasses.isEmpty && booting.isEmpty && unanswered.isEmpty && hungPods.isEmpty
+            && conditions.values.allSatisfy { $0 == .up || $0 == .stopped }
     }
 
     // MARK: Pods
@@ -42,61 +35,105 @@ struct Faults {
         Set(routing.slices[key].lazy.flatMap(\.endpoints).filter(\.isServing).map { $0.nodeName ?? "" })
     }
 
-    /// The fault of a Service whose pods have failed with their nodes.
+    /// The fault of a Service whose pods have failed, although Kubernetes may list them as ready, or with their nodes.
     func ofPods(of key: ObjectKey) -> Fault? {
         guard !isCalm else { return nil }
         let places: Set<String> = places(of: key)
         guard !places.isEmpty else {
             // If a pod on a living node is not ready, that is the cause.
             let listed = Set<String>(routing.slices.endpoints(of: key).map { $0.nodeName ?? "" })
-            let nodes: Set<String> =
-                (listed.allSatisfy { conditions[$0]?.isDown == true } ? listed : []).union(stranded[key] ?? [])
-            return nodes.isEmpty ? nil : fault(of: key, on: nodes)
+            return !listed.isEmpty && listed.allSatisfy { conditions[$0]?.isDown == true } ? fault(on: listed) : nil
         }
-        if places.allSatisfy({ conditions[$0] == .unreachable }) { return fault(of: key, on: places) }
-        if let nodes = unanswered[key] { return fault(of: key, on: nodes) }
-        guard places.allSatisfy({ conditions[$0] == .unreachable || conditions[$0] == .unknown }) else { return nil }
-        var fault: Fault = .doubt(
-            .nodeDown, cause: "its pods are on \(places.nodeListText), whose state this node does not know",
-            advice: "Run lbd doctor on another node.")
-        fault.outage.nodes = places.sorted()
+        if places.allSatisfy({ conditions[$0]?.hasDeadPods == true }) { return fault(on: places) }
+        let recovering: [String] = (bypasses[key] ?? [:]).filter {
+            $1.state == NodeStatus.Bypass.State.down.rawValue && $1.cause == NodeStatus.Bypass.Cause.recovering.rawValue
+        }.map(\.key)
+        let ready = routing.slices.endpoints(of: key).filter(\.isServing)
+        guard recovering.isEmpty, !ready.allSatisfy({ $0.address.map(hungPods.contains) == true }) else {
+            let cause: String =
+                recovering.isEmpty
+                ? "its pods are listed as ready, but accept no connections"
+                : "its pods accept no connections yet after the outage of \(Set(recovering).nodeListText)"
+            let outage = Overview.Outage(
+                .noEndpoints, cause: cause, advice: "Check its pods:", command: "kubectl get pods -n \(key.namespace)")
+            return Fault(outage: outage, words: "not responding", incidents: ["pods/\(key)"], nodesBack: recovering)
+        }
+        return doubt(about: key, on: places)
+    }
+
+    /// Why some or all requests to the pods on these `places` may fail.
+    private func doubt(about key: ObjectKey, on places: Set<String>) -> Fault? {
+        let isSuspect = { [conditions] (node: String) in
+            conditions[node].map { $0.hasDeadPods || [.unknown, .shuttingDown, .noPodNetwork].contains($0) } == true
+        }
+        let isLocal: Bool = routing.services[key]?.isTrafficLocal == true
+        let stillUsed: Set<String> = places.filter {
+            (conditions[$0]?.hasDeadPods == true || conditions[$0] == .noPodNetwork) && !isLocal
+                && bypasses[key]?[$0]?.state != NodeStatus.Bypass.State.bypassed.rawValue
+        }
+        var fault: Fault
+        if places.allSatisfy(isSuspect) {
+            fault = .doubt(
+                .nodeDown, cause: "its pods are on \(places.nodeListText), where they may not be reachable",
+                advice: "Run lbd doctor on another node.")
+            fault.outage.nodes = places.sorted()
+        } else if !stillUsed.isEmpty {
+            fault = .doubt(
+                .nodeDown, "some requests may fail",
+                cause: "some of its requests may still go to \(stillUsed.nodeListText), whose pods do not reply",
+                advice: "That ends when Kubernetes notices the failure, or the node is back.")
+            fault.outage.nodes = stillUsed.sorted()
+        } else if !places.isDisjoint(with: booting) {
+            fault = .doubt(
+                .noEndpoints, "may be starting",
+                cause: "its pods on \(places.intersection(booting).nodeListText) may not have started yet",
+                advice: "Wait a minute.")
+        } else if unanswered.contains(key.description) {
+            fault = .doubt(
+                .noEndpoints, "clients got no reply", cause: "clients got no reply through this node",
+                advice: "The warning in lbd status has the details.")
+        } else {
+            return nil
+        }
         return fault
     }
 
-    private func fault(of key: ObjectKey, on nodes: Set<String>) -> Fault {
-        let failed: Set<String> = nodes.filter { conditions[$0]?.isDown == true }
-        guard failed.isEmpty else {
-            var outage = Overview.Outage(nodesDown: failed)
-            let isOffline: Bool = failed.contains { conditions[$0] == .unreachable }
-            if !isOffline {
-                outage.cause = "Kubernetes on \(failed.nodeListText) is not responding, so its pods get no traffic"
-                outage.advice = "Check that k3s or the kubelet runs there."
-            }
-            let words: String = isOffline ? "its node is offline" : "its node has failed"
-            return Fault(outage: outage, words: words, incidents: failed.sorted().map(Fault.incident))
+    /// The fault of a Service whose pods are all on these failed nodes.
+    private func fault(on nodes: Set<String>) -> Fault {
+        let (list, isOffline) = (nodes.nodeListText, nodes.contains { conditions[$0] == .unreachable })
+        var outage = Overview.Outage(
+            .nodeDown,
+            cause: "\(list) \(nodes.count == 1 ? "is" : "are") down, and no other node can serve its endpoints",
+            advice: "Check the power and network of \(list), and that Kubernetes runs there.")
+        if !isOffline {
+            outage.cause = "Kubernetes on \(list) is not responding, so its pods serve no requests"
+            outage.advice = "Check that k3s or the kubelet runs there."
         }
-        let open: [String] = nodes.intersection(openNodes).sorted().map(Fault.incident)
-        let outage = Overview.Outage(
-            .noEndpoints, cause: "its pods are not ready yet after the outage of \(nodes.nodeListText)",
-            advice: "Wait a minute, then check them:", command: "kubectl get pods -n \(key.namespace)")
-        return Fault(outage: outage, words: "starting", incidents: open.isEmpty ? ["pods/\(key)"] : open)
+        outage.nodes = nodes.sorted()
+        let words: String = isOffline ? "its node is offline" : "its node has failed"
+        return Fault(outage: outage, words: words, incidents: nodes.sorted().map(Fault.incident))
     }
 
     // MARK: Services
 
     /// The fault of a LoadBalancer Service. Its `outage` is what the Balancer has found about its address.
     func of(_ service: Overview.Service) -> Fault? {
-        guard service.outage != nil || !isCalm || lacksBGPSession else { return nil }
+        let isAnnounced: Bool = service.addresses.contains { $0.owner != nil || !$0.advertisers.isEmpty }
+        guard service.outage != nil || !isCalm || lacksBGPSession || !isAnnounced else { return nil }
         let key: ObjectKey = service.key
         let kind: Overview.Outage.Kind? = service.outage.flatMap { .init(rawValue: $0.kind) }
         let hasAddress: Bool = service.outage.map { !$0.isDown && kind == .notAnnounced } ?? true
-        if hasAddress || kind == .noEndpoints || kind == .nodeDown, let fault = ofPods(of: key) {
+        let isLocal: Bool = kind == .notAnnounced && routing.services[key]?.isTrafficLocal == true
+        if hasAddress || kind == .noEndpoints || isLocal, let fault = ofPods(of: key) {
             if fault.state == .down || service.outage == nil { return fault }
         }
         if let outage = service.outage { return fault(of: key, outage) }
-        guard lacksBGPSession, !service.addresses.isEmpty, service.addresses.allSatisfy({ $0.owner == nil }) else {
-            return nil
+        guard isAnnounced else {
+            return .doubt(
+                .notAnnounced, cause: service.problem ?? "lbd knows of no node that announces its address",
+                advice: "If that lasts, run lbd doctor on another node.")
         }
+        guard lacksBGPSession, service.addresses.allSatisfy({ $0.owner == nil }) else { return nil }
         return .doubt(
             .notAnnounced, cause: "it needs BGP, and no session of this node is up; another node may have one",
             advice: "Check the router's BGP configuration. lbd status on each node shows its sessions.")
@@ -114,20 +151,18 @@ struct Faults {
         switch Overview.Outage.Kind(rawValue: outage.kind) {
         case .noEndpoints:
             return fault("not running", ["pods/\(key)"])
-        case .nodeDown:
-            return fault("its node is offline", (outage.nodes ?? []).map(Fault.incident))
         case .notAnnounced:
             let places: Set<String> = places(of: key)
             let needsSilentNode: Bool =
                 routing.services[key]?.isTrafficLocal == true && !places.isEmpty
-                && places.allSatisfy { conditions[$0] == .silent }
+                && places.allSatisfy { conditions[$0] == .silent || conditions[$0] == .shuttingDown }
             return fault("unreachable", needsSilentNode ? places.sorted().map(Fault.incident) : [shared])
         case .foreignStatus:
             return fault("may be down", [])
         case .noLease:
             // The leader knows more about the cause than the other nodes.
             return fault("no address", [outage.kind])
-        case .noAddress, .otherClass, .badRoute, nil:
+        case .noAddress, .otherClass, .badRoute, .nodeDown, nil:
             return fault("no address", [shared])
         }
     }
@@ -140,6 +175,7 @@ struct Faults {
         if let key = controller?.key, let cause = behind?.outage.cause {
             behind?.outage.cause = "it needs the ingress controller \(key): \(cause)"
             behind?.controller = key
+            if behind?.state == .down { behind?.words = "its ingress controller is down" }
         }
         let own: Fault? = configurationFault(in: rule, of: route)
         let isTraefik: Bool =

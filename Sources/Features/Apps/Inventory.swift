@@ -9,6 +9,7 @@ struct Inventory {
         var app: NodeStatus.App
         var namespace: String
         var fault: Fault?
+        var isMonitored: Bool
     }
 
     /// The most entries of Services and of routes, and the most routes in a status.
@@ -23,29 +24,54 @@ struct Inventory {
     /// Whether every app has an entry.
     private(set) var isComplete: Bool = true
     private var links = Links()
+    /// The apps of which some entry has opted out, as `NAMESPACE/NAME`.
+    private var unmonitored: Set<String> = []
     private let situation: Situation
     private let faults: Faults
 
-    /// Finds the apps, and writes them into `status`, with the outage of each Service and route.
+    /// Finds the apps, and writes the outage of each Service and route into `status`.
     init(_ status: inout NodeStatus, _ situation: Situation, _ faults: Faults) {
         (self.situation, self.faults) = (situation, faults)
         let routes = situation.routing.controlledRoutes
         let found: [ObjectKey: Fault] = addServices(&status, controllers: Set(routes.compactMap(\.controller)))
         addRoutes(routes, to: &status, serviceFaults: found)
         for host in status.hostAddresses ?? [] { add(host) }
+        for index in entries.indices where !unmonitored.isEmpty {
+            entries[index].isMonitored = !unmonitored.contains("\(entries[index].namespace)/\(entries[index].app.name)")
+        }
         arrange()
-        status.apps = entries.map(\.app)
+        for index in entries.indices { applyWhatOthersKnow(to: index) }
         let notes: [String] =
             links.notes.prefix(Self.listLimit) + (isComplete ? [] : ["lbd lists only the first \(Self.limit) apps"])
         if !notes.isEmpty { status.notes = (status.notes ?? []) + notes }
     }
 
-    private mutating func append(_ app: NodeStatus.App, in namespace: String, fault: Fault?) {
+    /// Of each app, the entry with its worst state.
+    var worstEntries: [String: Entry] {
+        Dictionary(entries.map { ($0.app.name, $0) }) { $0.app.state == .down || $1.app.state == .up ? $0 : $1 }
+    }
+
+    /// "Up" needs current evidence. Without the API server, only a failed node still proves that an app is down.
+    private mutating func append(
+        _ app: NodeStatus.App, in namespace: String, fault: Fault?, isMonitored: Bool = true, needsLists: Bool = true
+    ) {
         var app = app
         (app.state, app.reason) = (fault?.state ?? .up, fault?.words)
-        if !situation.knowsApps { (app.state, app.reason) = (.unknown, "state not known") }
-        app.incident = app.state == .down ? fault?.incidents.first : nil
-        entries.append(Entry(app: app, namespace: namespace, fault: fault))
+        let isProven: Bool = app.state == .down && (fault?.outage.nodes != nil || fault?.nodesBack.isEmpty == false)
+        let isCurrent: Bool = situation.knowsApps && (situation.isCurrent || isProven)
+        if needsLists ? !isCurrent : situation.connectivity != .connected {
+            (app.state, app.reason) = (.unknown, "state not known")
+        }
+        if !isMonitored { unmonitored.insert("\(namespace)/\(app.name)") }
+        entries.append(Entry(app: app, namespace: namespace, fault: fault, isMonitored: true))
+    }
+
+    /// Another node may have seen more, such as the clients of a pod that hangs.
+    private mutating func applyWhatOthersKnow(to index: Int) {
+        guard !situation.downElsewhere.isEmpty, entries[index].app.state == .up,
+            situation.downElsewhere.contains(IncidentReport.key(app: entries[index].app.name))
+        else { return }
+        (entries[index].app.state, entries[index].app.reason) = (.unknown, "down according to another node")
     }
 
     // MARK: Services
@@ -59,7 +85,13 @@ struct Inventory {
                 working.append(index)
                 continue
             }
-            if situation.isListed { status.services[index].outage = fault.outage }
+            if situation.isListed {
+                // The Balancer knows only that no node announces the address.
+                if let old = status.services[index].outage, status.services[index].problem == old.cause {
+                    status.services[index].problem = fault.outage.cause
+                }
+                status.services[index].outage = fault.outage
+            }
             found[status.services[index].key] = fault
             failing.append(index)
         }
@@ -69,7 +101,9 @@ struct Inventory {
             add(shown, fault: found[shown.key], isController: controllers.contains(shown.key))
         }
         for index in failing.dropFirst(Self.limit) {
-            guard let fault = found[status.services[index].key], fault.state == .down else { continue }
+            guard let fault = found[status.services[index].key], fault.state == .down, situation.knowsApps else {
+                continue
+            }
             status.moreAppsDown = (status.moreAppsDown ?? 0) + 1
             for id in fault.incidents { unlisted[id, default: 0] += 1 }
         }
@@ -89,7 +123,8 @@ struct Inventory {
         if let service, let urls = links.urls(of: service, shown, isController: isController) {
             (app.url, app.urlByAddress, app.mark) = (urls.0, urls.1, title.mark)
         }
-        append(app, in: shown.namespace, fault: fault)
+        let isMonitored: Bool = links.isMonitored(service?.annotations ?? [:], of: app.object)
+        append(app, in: shown.namespace, fault: fault, isMonitored: isMonitored)
     }
 
     // MARK: Routes
@@ -112,6 +147,7 @@ struct Inventory {
         let ranked = (found.filter { $0.fault != nil } + found.filter { $0.fault == nil }).prefix(Self.limit)
         for (route, controller, targets, _) in ranked {
             let (key, wantsTiles) = (route.metadata.key, links.wantsTiles(route))
+            let isMonitored: Bool = links.isMonitored(route.annotations, of: route.title)
             for (target, fault) in targets.prefix(max(0, room - entries.count)) {
                 var app = NodeStatus.App(
                     name: target.title.text, object: route.title, service: target.rule.backend?.service.description)
@@ -121,7 +157,11 @@ struct Inventory {
                         Links.url(of: target.rule, in: route, controller: service), target.title.mark
                     )
                 }
-                append(app, in: key.namespace, fault: fault)
+                // The annotation of a Service holds for all routes that lead to it.
+                let backend: Service? = target.rule.backend.flatMap { situation.routing.services[$0.service] }
+                let isBackendMonitored: Bool =
+                    Links.flag(Service.monitorAnnotation, in: backend?.annotations ?? [:]) != false
+                append(app, in: key.namespace, fault: fault, isMonitored: isMonitored && isBackendMonitored)
             }
         }
         if entries.count >= room || routes.count > Self.limit { isComplete = false }
@@ -146,7 +186,8 @@ struct Inventory {
                 advice: "Check the program behind the address.")
             fault = Fault(outage: outage, words: isFailing ? "unreachable" : "starting", incidents: ["host/\(address)"])
         }
-        append(NodeStatus.App(name: address, object: "Host address \(address)"), in: "", fault: fault)
+        append(
+            NodeStatus.App(name: address, object: "Host address \(address)"), in: "", fault: fault, needsLists: false)
     }
 
     /// Tells equal names in several namespaces apart, and sorts.

@@ -21,7 +21,7 @@ struct Links {
     /// Whether the entrances of a route get tiles.
     mutating func wantsTiles(_ route: WebRoute) -> Bool {
         let unknown = Spelling.unknownAnnotationWarnings(
-            route.annotations.keys, among: ["names", "tile", "title", "web-port"])
+            route.annotations.keys, among: ["monitor", "names", "tile", "title", "web-port"])
         notes += unknown.prefix(1).map { "\(route.title): \($0)" }
         return wantsTile(route.annotations, of: route.title, ports: nil)
     }
@@ -58,13 +58,29 @@ struct Links {
             let port = ports == nil ? "a port number" : "the name or number of one of its TCP ports"
             ignored.append((WebPort.annotation, "\(port), with `https:` before it for TLS"))
         }
-        let wish = annotations[Service.tileAnnotation].flatMap(Service.trimmedOrNilIfBlank)?.lowercased() ?? "true"
-        if Bool(wish) == nil { ignored.append((Service.tileAnnotation, "`false` to hide the tile")) }
-        for (annotation, expected) in ignored {
-            let text = shortened(annotations[annotation] ?? "", limit: TextLimit.name)
-            notes.append("\(object()): \"\(annotation): \(text)\" is ignored; use \(expected)")
+        let wish: Bool? = Self.flag(Service.tileAnnotation, in: annotations)
+        if wish == nil { ignored.append((Service.tileAnnotation, "`false` to hide the tile")) }
+        for (annotation, expected) in ignored { noteIgnored(annotation, in: annotations, of: object(), use: expected) }
+        return wish != false
+    }
+
+    /// Whether the object's app is in the headline and the notifications. Notes an annotation that is not valid.
+    mutating func isMonitored(_ annotations: [String: String], of object: String) -> Bool {
+        let wish: Bool? = Self.flag(Service.monitorAnnotation, in: annotations)
+        if wish == nil {
+            noteIgnored(Service.monitorAnnotation, in: annotations, of: object, use: "`false` for no alarms")
         }
-        return wish != "false"
+        return wish != false
+    }
+
+    /// The value of an annotation that is true by default; nil if it is not valid.
+    static func flag(_ annotation: String, in annotations: [String: String]) -> Bool? {
+        Bool(annotations[annotation].flatMap(Service.trimmedOrNilIfBlank)?.lowercased() ?? "true")
+    }
+
+    private mutating func noteIgnored(_ key: String, in annotations: [String: String], of object: String, use: String) {
+        let text: String = shortened(annotations[key] ?? "", limit: TextLimit.name)
+        notes.append("\(object): \"\(key): \(text)\" is ignored; use \(use)")
     }
 
     /// An address as URLs have it.

@@ -11,6 +11,10 @@ struct Review: Sendable {
     var hasNews: Bool
     /// Whether there is no incident, and every app is up.
     var isCalm: Bool
+    /// Whether some incident is open, also one that people are not shown.
+    var hasIncidents: Bool
+    /// For the other nodes.
+    var report: IncidentReport
     /// The file, if it is to be written.
     var bytes: [UInt8]?
     /// The incidents for the journal. An app's brief outage, as in a rollout, is left out.
@@ -29,14 +33,25 @@ struct Review: Sendable {
         chronicle = old
         let over: [Incident] = chronicle.update(&status, in: situation, at: moment)
         objectCount = status.services.count + (status.routes?.count ?? 0)
-        hasNews = chronicle.open != old.open || chronicle.availability != old.availability
-        isCalm = status.incidents == nil && (status.apps ?? []).allSatisfy { $0.state == .up }
+        let (before, after) = (old.tracker, chronicle.tracker)
+        hasNews =
+            chronicle.availability != old.availability || after.servers != before.servers
+            || after.open.mapValues(\.incident) != before.open.mapValues(\.incident)
+        hasIncidents = !after.open.isEmpty
+        isCalm =
+            !hasIncidents && !status.awaitsOwnPods
+            && (status.apps ?? []).allSatisfy { $0.state == .up || $0.suppression == .unmonitored }
         bytes = hasNews || isSaveDue ? chronicle.bytes(seenAt: moment.seconds) : nil
-        let failed: [Incident] = (status.incidents ?? []).filter { $0.node != nil && $0.causeEnd == nil }
-        let known = Set<String>(old.open.map(\.incident.title))
+        let down = Set<String>((status.apps ?? []).filter { $0.state == .down }.map(\.name))
+        report = IncidentReport(
+            from: situation.nodeName, awaitsOwnPods: status.awaitsOwnPods,
+            entries: after.reportEntries(down: down, at: moment.seconds))
+        let failed: [Incident] = (status.incidents ?? []).filter {
+            NodeCondition(rawValue: $0.kind) != nil && $0.causeEnd == nil
+        }
+        let known = Set<String>(before.visibleIncidents.map(\.title))
         begun = Array(failed.filter { !known.contains($0.title) }.prefix(Self.lineLimit))
-        let notable: [Incident] = over.filter { $0.node != nil || !$0.isBrief }
-        ended = Array(notable.prefix(Self.lineLimit))
+        ended = Array(over.filter { $0.node != nil || $0.isNotable }.prefix(Self.lineLimit))
         // The Balancer's part of the line says that this node is isolated.
         let titles: [String] = failed.filter { $0.kind != Incident.isolated }.prefix(Self.nodeLimit).map(\.title)
         let parts: [String] = titles + [status.appsDown].compactMap { $0 }

@@ -4,7 +4,7 @@ import Wire
 /// Decides when the next `Review` is made.
 struct ReviewSchedule {
     /// The parts of the cluster view that a review depends on.
-    static let parts: Set<ViewPart> = [.phase, .services, .endpoints, .routes, .nodes, .hosts, .announced]
+    static let parts: Set<ViewPart> = [.phase, .services, .endpoints, .routes, .nodes, .liveNodes, .hosts, .announced]
     /// How long a change waits for the others of the same event, so that no review delays a failover.
     private static let delay: Duration = .milliseconds(500)
     /// The rest after a review, for each Service and route in it: about a hundred times what a PC needs for one. So
@@ -13,6 +13,9 @@ struct ReviewSchedule {
     private static let longestRest: Duration = .seconds(30)
     /// The pause for some minutes after a change. Some states end without an event, such as the wait for an address.
     private static let settlingPause: Duration = .seconds(2)
+    private static let settlingTime: Duration = .seconds(310)
+    /// The pause after that, while an incident is open.
+    private static let incidentPause: Duration = .seconds(20)
     /// How often the file says that this node is still running. After a power cut, the time since is not known.
     private static let savePeriod: Duration = .seconds(1_800)
 
@@ -22,9 +25,9 @@ struct ReviewSchedule {
     /// No review begins before this.
     private var restsUntil: Instant
     private var changedAt: Instant
-    private var savedAt: Instant
+    private var savedAt: Instant?
 
-    init(at now: Instant) { (dueAt, restsUntil, changedAt, savedAt) = (now.advanced(by: Self.delay), now, now, now) }
+    init(at now: Instant) { (dueAt, restsUntil, changedAt) = (now.advanced(by: Self.delay), now, now) }
 
     /// Something has changed.
     mutating func markOutdated(at now: Instant) {
@@ -35,7 +38,7 @@ struct ReviewSchedule {
     /// A review begins. Returns whether it is to write the file even if nothing has changed.
     mutating func begin(at now: Instant) -> Bool {
         (dueAt, isOutdated) = (nil, false)
-        return savedAt.duration(to: now) >= Self.savePeriod
+        return savedAt.map { $0.duration(to: now) >= Self.savePeriod } ?? true
     }
 
     /// The `review` is done.
@@ -43,8 +46,10 @@ struct ReviewSchedule {
         restsUntil = now.advanced(by: min(Self.restPerObject.scaled(Int64(review.objectCount)), Self.longestRest))
         if review.hasNews { changedAt = now }
         if review.bytes != nil { savedAt = now }
-        let isSettling: Bool = !review.isCalm && changedAt.duration(to: now) < .seconds(Account.recoverySeconds + 10)
-        let pause: Duration = isOutdated ? Self.delay : isSettling ? Self.settlingPause : Self.savePeriod
+        let isSettling: Bool = !review.isCalm && changedAt.duration(to: now) < Self.settlingTime
+        let pause: Duration =
+            isOutdated
+            ? Self.delay : isSettling ? Self.settlingPause : review.hasIncidents ? Self.incidentPause : Self.savePeriod
         dueAt = max(now.advanced(by: pause), restsUntil)
     }
 }

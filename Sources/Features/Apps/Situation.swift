@@ -1,9 +1,13 @@
 import KubeWatch
 import Model
 import Reporting
+import Wire
 
 /// What the account is made from, besides the status of the daemon's other parts.
 struct Situation: Sendable {
+    /// How long the API server may send nothing. Each node renews its Lease every 10 s.
+    private static let watchTimeoutSeconds: Int = 15
+
     var nodeName: String
     var hasCluster: Bool = true
     /// Whether the Services and routes have been listed. That lasts while the API server is unreachable.
@@ -14,16 +18,33 @@ struct Situation: Sendable {
     var connectivity = Connectivity.connected
     /// Whether this node has lost its cable, and is still on the network by another link.
     var isUnplugged: Bool = false
-    /// Whether this host has booted so recently that pods may still be starting.
-    var hasJustBooted: Bool = false
+    /// Whether other nodes reach the API server while this one does not.
+    var isOutdated: Bool = false
+    /// How long ago the API server last sent something.
+    var staleSeconds: Int = 0
+    /// Why the last request to the API server failed.
+    var serverError: String?
+    /// The status's problems with reaching the API server and the network.
+    var connectionProblems: [String] = []
     var routing = Routing()
     var nodes: [String: Node] = [:]
     var hosts: [String: HostState] = [:]
-    /// When an address of each node last failed over, in seconds since 1970 began.
-    var failovers: [String: Int] = [:]
+    /// What the daemons say is wrong with their own nodes.
+    var defects: [String: Defect] = [:]
+    /// The nodes that have booted, and whose pods do not reply yet although Kubernetes lists them as ready.
+    var booting: Set<String> = []
+    /// The reports of other nodes that have come since the last review.
+    var newReports: [IncidentReport] = []
+    /// The apps that are down according to other nodes, by `IncidentReport.key(app:)`.
+    var downElsewhere: Set<UInt32> = []
 
-    /// Whether this node can tell the state of the apps.
-    var knowsApps: Bool { connectivity == .connected && (isListed || !hasCluster) }
+    /// Whether this node can tell the state of any app.
+    var knowsApps: Bool { connectivity == .connected && (isListed && !isOutdated || !hasCluster) }
+
+    /// Whether the API server is unavailable; nil if the fault may be this node's.
+    var lacksControlPlane: Bool? {
+        !hasCluster || isCurrent || isOutdated ? false : connectivity == .connected ? true : nil
+    }
 
     /// The nodes with an API server: by their role, or else by the endpoints of the Service `kubernetes`.
     var controlPlane: Set<String> {
@@ -36,39 +57,32 @@ struct Situation: Sendable {
             })
     }
 
-    /// The condition of each node. `members` have a Lease of lbd, and `open` are the incidents until now.
-    func conditions(members: [Overview.Member], open: [Incident]) -> [String: NodeCondition] {
-        let kinds = Dictionary<String, String>(open.compactMap { each in each.node.map { ($0, each.kind) } }) { $1 }
-        let others: [String] = hasCluster && isListed ? Array(nodes.keys) : Array(hosts.keys) + kinds.keys
-        var conditions: [String: NodeCondition] = [:]
-        for name in others + members.filter(\.isAlive).map(\.name) {
-            let host: HostState? = hosts[name]
-            var condition = NodeCondition(host, nodes[name], isCurrent: isCurrent)
-            // Its lbd is heard by Wi-Fi, but its pods need the cable.
-            if host?.reachability == .unreachable, host?.daemon == .alive, !isUnplugged { condition = .unreachable }
-            // The gossip forgets a dead member, and a new daemon has never heard of it. That is no recovery.
-            if condition == .up, let kind = kinds[name], [.absent, .joining].contains(host?.daemon ?? .absent) {
-                let replies: Bool = host?.reachability == .reachable
-                if kind == NodeCondition.silent.rawValue { condition = replies ? .silent : .unknown }
-                if !replies, host != nil || nodes[name] == nil { condition = .unknown }
-            }
-            // A daemon that is stopped deletes its Lease, also if its last gossip is lost.
-            if condition == .silent, hasCluster, isCurrent, !members.contains(where: { $0.name == name }) {
-                condition = .stopped
-            }
-            conditions[name] = connectivity == .connected ? condition : .unknown
-        }
-        conditions[nodeName] = isCurrent && nodes[nodeName]?.isUnreachable == true ? .notReady : .up
-        return conditions
+    /// The condition of each node. `members` have a Lease of lbd. The `remembered` nodes count while there is no list.
+    func conditions(members: [Overview.Member], remembered: [String]) -> [String: NodeCondition] {
+        let others: [String] = hasCluster && isListed ? Array(nodes.keys) : Array(hosts.keys) + remembered
+        let leases = Set<String>(members.map(\.name))
+        let names = Set<String>(others + members.filter(\.isAlive).map(\.name) + [nodeName])
+        return Dictionary(
+            uniqueKeysWithValues: names.map { ($0, NodeCondition(of: $0, in: self, hasLease: leases.contains($0))) })
     }
 }
 
 extension Situation {
-    init(_ view: any ClusterView, hasCluster: Bool) {
+    init(_ view: any ClusterView, hasCluster: Bool, at now: Instant) {
         self.init(
             nodeName: view.nodeName, hasCluster: hasCluster, isListed: view.phase == .current && view.routes != nil,
             isCurrent: view.isUpToDate, connectivity: view.connectivity, isUnplugged: view.isUnplugged,
-            routing: view.routing, nodes: view.nodeObjects, hosts: view.hosts)
+            isOutdated: view.isOutdated,
+            staleSeconds: view.lastWatchEventAt.map { Int($0.duration(to: now).components.seconds) } ?? 0,
+            serverError: view.serverError, connectionProblems: view.connectionProblems, routing: view.routing,
+            nodes: view.nodeObjects, hosts: view.hosts, defects: view.defects)
+        // A watch may be dead for long before its connection breaks.
+        if staleSeconds > Self.watchTimeoutSeconds { isCurrent = false }
+        // A node that receives and cannot send hears the others, but gets no reply from any.
+        let isMute: Bool =
+            hosts.values.allSatisfy { $0.reachability == .unreachable }
+            && hosts.values.contains { $0.daemon == .suspected }
+        if isMute, connectivity == .connected { connectivity = .doubtful }
     }
 }
 

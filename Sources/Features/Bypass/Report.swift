@@ -90,6 +90,7 @@ struct Report: Sendable {
             entries += (outcome.impacts[node] ?? []).map { entry($0, node, failure.cause, seconds: seconds) }
         }
         status.bypasses = entries.isEmpty ? nil : entries.sorted { ($0.service, $0.node) < ($1.service, $1.node) }
+        status.awaitsOwnPods = outcome.awaited.contains(status.node)
         if let problem = outcome.problem { status.bypassProblem = problem }
     }
 }

@@ -23,13 +23,15 @@ struct Ledger: Hashable, Sendable {
         var isFlapping: Bool = false
     }
 
-    /// How long an incident must be over. For one that is flapping, it is `flapHoldSeconds`.
-    static let settleSeconds: Int = 3
+    /// How long a cause that is flapping must be over.
     static let flapHoldSeconds: Int = 1_800
     /// A cause with this many incidents within an hour is flapping.
     static let flapCount: Int = 3
+    /// So is one that takes apps down so many times within so many seconds, however briefly.
+    private static let (hiccupCount, hiccupSeconds): (Int, Int) = (5, 600)
     /// How far two nodes may differ about the start of an incident.
     private static let skewSeconds: Int = 15
+    private static let batchSeconds: Int = 5
     private static let recordLimit: Int = 200
 
     /// When notifications were switched on. What was over before is no news.
@@ -54,50 +56,84 @@ struct Ledger: Hashable, Sendable {
 
     /// What is to be told about the `incidents`, which are in the order of their ends, and from when on.
     func pending(_ incidents: [Incident]) -> [(notice: Notice, dueAt: Int)] {
-        Dictionary(grouping: incidents, by: \.id).values.compactMap(pending(of:)).sorted {
+        let open: [Incident] = incidents.filter { $0.end == nil || $0.alarm.isSettling }
+        return Dictionary(grouping: incidents, by: \.id).values.compactMap(pending(of:)).map { notice, dueAt in
+            (notice, max(dueAt, batchTime(of: notice.incident, beside: open)))
+        }.sorted {
             ($0.notice.incident.node == nil ? 1 : 0, $0.notice.incident.start, $0.notice.incident.id)
                 < ($1.notice.incident.node == nil ? 1 : 0, $1.notice.incident.start, $1.notice.incident.id)
         }
     }
 
+    /// Incidents that began or ended together wait for each other, so that they are one notification.
+    private func batchTime(of incident: Incident, beside open: [Incident]) -> Int {
+        guard let end = incident.end else {
+            let isOtherYoung: Bool = open.contains {
+                !$0.isNotable && abs($0.start - incident.start) <= Self.batchSeconds
+            }
+            return isOtherYoung ? incident.start + Incident.notableSeconds + 2 * Self.batchSeconds : 0
+        }
+        let isOtherSettling: Bool = open.contains { $0.alarm.isSettling && records[$0.key]?.isOpen == true }
+        return isOtherSettling ? end + 2 * Incident.notableSeconds + Self.batchSeconds : 0
+    }
+
     private func pending(of occurrences: [Incident]) -> (notice: Notice, dueAt: Int)? {
-        guard let last = occurrences.last else { return nil }
+        guard let last = occurrences.last, !last.alarm.isSettling else { return nil }
         let record: Record? = records[last.key]
-        let notable: [Incident] = occurrences.filter { !$0.isBrief && $0.kind != Incident.starting }
+        let repeated: [Incident] = Self.repeatedOutages(among: occurrences)
+        let notable: [Incident] = occurrences.filter { $0.isNotable || repeated.contains($0) }
         let latestStart: Int = notable.last?.start ?? 0
         let isFlapping: Bool = notable.count { $0.start >= latestStart - 3_600 } >= Self.flapCount
-        // The other nodes know more about a node that was cut off.
-        let isOwn: Bool = last.kind == Incident.isolated
         if let record, record.isOpen {
             let covered: [Incident] = occurrences.filter {
                 $0.start >= record.start - Self.skewSeconds || $0.end ?? .max > record.start + Self.skewSeconds
             }
-            guard let told = covered.first, !isOwn else { return nil }
+            // The other nodes know more about a node that was cut off.
+            guard !covered.isEmpty, last.kind != Incident.isolated else { return nil }
             guard let end = last.end else {
-                let isNews: Bool =
-                    last.start > record.toldAt && last.kind != told.kind && last.node != nil && !isFlapping
-                return isNews ? (Notice(incident: last), last.start + Incident.notableSeconds) : nil
+                guard let worsenedAt = last.worsenedAt, worsenedAt >= record.toldAt, !isFlapping else { return nil }
+                return (Notice(incident: last), worsenedAt + Incident.notableSeconds)
             }
             let long: [Incident] = covered.filter(notable.contains)
             var notice = Notice(incident: long.last ?? last, count: max(1, long.count))
-            notice.incident.start = min(record.start, (long.first ?? last).start)
-            return (notice, end + (isFlapping ? Self.flapHoldSeconds : Self.settleSeconds))
+            let first: Incident = long.first ?? last
+            if long.count > 1 || first.startUnknown != true { notice.incident.start = min(record.start, first.start) }
+            return (notice, end + (isFlapping ? Self.flapHoldSeconds : 0))
         }
-        let fresh: [Incident] = notable.filter { $0.start > record?.toldAt ?? -1 && $0.end ?? .max >= since }
+        // An incident may have begun a moment before the end of the last one was sent.
+        let toldAt: Int = max(record?.toldAt ?? 0, last.sharedKey.flatMap { records[$0]?.toldAt } ?? 0)
+        let fresh: [Incident] = notable.filter {
+            ($0.isBoot ? $0.causeEnd ?? 0 : $0.start) > toldAt - Self.skewSeconds && $0.end ?? .max >= since
+        }
         guard let first = fresh.first, var newest = fresh.last else { return nil }
-        guard let end = newest.end else {
-            guard !isOwn else { return nil }
-            let dueAt: Int = first.start + Incident.notableSeconds
-            return (Notice(incident: newest, count: fresh.count, isFlapping: isFlapping), dueAt)
-        }
         newest.start = first.start
-        return (Notice(incident: newest, count: fresh.count), end + Self.settleSeconds + (isOwn ? Self.skewSeconds : 0))
+        guard let end = newest.end else {
+            let notice = Notice(incident: newest, count: fresh.count, isFlapping: isFlapping)
+            return last.kind == Incident.isolated ? nil : (notice, 0)
+        }
+        if repeated.contains(where: { $0.start == first.start }), !first.isNotable {
+            // It is up at the moment, and will fail again.
+            newest.end = nil
+            return (Notice(incident: newest, count: fresh.count, isFlapping: true), 0)
+        }
+        let wait: Int = last.kind == Incident.isolated ? Incident.notableSeconds + Self.skewSeconds : 0
+        return (Notice(incident: newest, count: fresh.count), end + wait)
+    }
+
+    /// Those of the `occurrences` that belong to a quick series of outages of apps.
+    private static func repeatedOutages(among occurrences: [Incident]) -> [Incident] {
+        let outages: [Incident] = occurrences.filter { !$0.apps.isEmpty && $0.kind != Incident.maintenance }
+        let series: [Range<Int>] = outages.indices.dropFirst(hiccupCount - 1).map { $0 - hiccupCount + 1..<$0 + 1 }
+            .filter { outages[$0.upperBound - 1].start - outages[$0.lowerBound].start <= hiccupSeconds }
+        return Set(series.joined()).sorted().map { outages[$0] }
     }
 
     /// Records that the user has got `notices`, which were made at `time`.
     mutating func recordDelivered(_ notices: [Notice], madeAt time: Int) {
         for incident in notices.map(\.incident) {
-            records[incident.key] = Record(isOpen: incident.end == nil, toldAt: time, start: incident.start)
+            for case let key? in [incident.key, incident.sharedKey] {
+                records[key] = Record(isOpen: incident.end == nil, toldAt: time, start: incident.start)
+            }
         }
     }
 
@@ -146,4 +182,7 @@ struct Ledger: Hashable, Sendable {
 
 extension Incident {
     fileprivate var key: UInt64 { stableHash(Array(id.utf8)) }
+
+    /// When the switch fails, each node has an incident about itself, and one notification covers them all.
+    fileprivate var sharedKey: UInt64? { kind == Self.isolated ? stableHash(Array(kind.utf8)) : nil }
 }

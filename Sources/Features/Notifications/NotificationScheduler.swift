@@ -90,7 +90,7 @@ struct NotificationScheduler {
         let step: Int = nowSeconds - seconds(at: now)
         if ledger == nil {
             (ledger, firstSeconds) = (Ledger(table.filter { $0.key != Self.limitKey }, now: nowSeconds), nowSeconds)
-        } else if abs(step) > 60 {
+        } else if abs(step) > 10 {
             ledger?.shift(by: step, from: firstSeconds)
             firstSeconds += step
         }

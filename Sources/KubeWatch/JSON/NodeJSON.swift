@@ -9,6 +9,7 @@ extension Node {
     private struct Spec: Decodable {
         let podCIDRs: [String]?
         let taints: [Taint]?
+        let unschedulable: Bool?
     }
 
     private struct Status: Decodable {
@@ -43,6 +44,8 @@ extension Node {
             labels: metadata.labels,
             podNetworks: spec?.podCIDRs?.compactMap { Prefix($0) } ?? [])
         taints = spec?.taints ?? []
+        isNotReady = conditions.contains { $0.type == "Ready" && $0.status == "False" }
+        isUnschedulable = spec?.unschedulable ?? false
     }
 
     /// The Nodes in the body of a list.

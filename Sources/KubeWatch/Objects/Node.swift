@@ -9,6 +9,10 @@ public struct Node: Hashable, Sendable {
     /// status.conditions has Ready with status Unknown: its kubelet has not been heard for a while. Its Pods keep their
     /// last phase for ever.
     public var isUnreachable: Bool
+    /// status.conditions has Ready with status False: its kubelet reports that it cannot run pods.
+    public var isNotReady = false
+    /// spec.unschedulable: it was cordoned, as `kubectl drain` does first.
+    public var isUnschedulable = false
     /// The label node.kubernetes.io/exclude-from-external-load-balancers is there, whatever its value.
     public var isExcluded: Bool
     /// status.addresses of the type InternalIP, in the server's order: the first is the node's own of its first family.

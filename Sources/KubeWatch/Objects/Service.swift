@@ -64,6 +64,8 @@ public struct Service: Hashable, Sendable {
     public static let titleAnnotation = "lbd.io/title"
     /// The annotation that hides a Service's or an Ingress's tile on the web page: `"false"`.
     public static let tileAnnotation = "lbd.io/tile"
+    /// The annotation that takes an app out of the headline and the notifications: `"false"`.
+    public static let monitorAnnotation = "lbd.io/monitor"
     /// The annotation with the ports that the router is to forward to a Service: `443, 51820/udp, 8443:443`.
     public static let forwardAnnotation = "lbd.io/forward"
     /// The annotation by which a Service, a Deployment or a pod keeps lbd from evicting it: `"false"`.

@@ -34,7 +34,8 @@ import Testing
             status.services.map(\.outage?.state) == [nil, "down"] && status.nodes?.map(\.state) == [.up, .down, .up])
         #expect(
             home.incidents() == [
-                "b is unreachable since 10. Jellyfin, Photos and Pihole are down, because no other node can serve them."
+                "b is unreachable since 10. Jellyfin, Photos and Pihole are down, because they run only there. "
+                    + "Kubernetes replaces a Deployment's pod after about six minutes, unless its volume is on b."
             ])
         home.facts.rescheduling = [
             pod("jellyfin", .stays, hasData: true), pod("pihole", .stays, hasData: true), pod("immich", .evicted),
@@ -46,8 +47,8 @@ import Testing
         home.place("immich", on: ["c"])
         #expect(
             home.incidents() == [
-                "b is unreachable since 10. Jellyfin and Pihole are down until it returns, because their data is on "
-                    + "it. Photos has moved to c."
+                "b is unreachable since 10. Jellyfin and Pihole are down until b returns, because their data is "
+                    + "there. Photos has moved to c."
             ])
         home.place("jellyfin", on: ["b"], areServing: false)
         home.plug("b")
@@ -60,22 +61,39 @@ import Testing
         home.place("jellyfin", on: ["b"])
         #expect(home.incidents(after: 20) == [])
         #expect(
-            home.past == ["b was unreachable from 10 to 100. Jellyfin and Pihole are up again. Photos has moved to c."])
+            home.past == [
+                "b was unreachable from 10 to 100. Apps were down until 120. Jellyfin and Pihole are up again. "
+                    + "Photos has moved to c."
+            ])
         #expect(home.track("app/Photos") == ["0 up", "10 down", "13 up"])
         #expect(home.track("node/b") == ["0 up", "10 down", "100 up"] && home.track("app/Traefik") == ["0 up"])
     }
 
-    @Test mutating func anAppThatDoesNotReturnWithItsNodeGetsItsOwnIncident() {
+    @Test mutating func anAppThatDoesNotReturnWithItsNodeKeepsTheIncidentOpen() {
         home.unplug("b")
         home.look()
         home.place("immich", on: ["b"], areServing: false)
         home.plug("b")
+        home.look(after: 58)
+        #expect(home.look(after: 3_000).incidents?.map { "\($0.id) \($0.apps)" } == [#"node/b ["Photos"]"#])
+        #expect(home.past == [])
+    }
+
+    @Test mutating func anIncidentThatStaysOpenHidesNoLaterFailure() {
+        home.unplug("b")
         home.look()
-        #expect(
-            home.incidents(after: Account.recoverySeconds) == [
-                "Photos is down since 302. Ingress home/immich: its Service immich has no ready pods."
-            ])
-        #expect(home.past.first?.contains("Photos is still down.") == true)
+        home.place("immich", on: ["b"], areServing: false)
+        home.look(after: 60)
+        home.plug("b")
+        home.look()
+        home.setReady("pihole", false)
+        #expect(home.look(after: 600).incidents?.map(\.id) == ["node/b", "pods/home/pihole"])
+        home.unplug("b")
+        #expect(home.incidents(after: 38).first?.hasPrefix("b is unreachable since 700.") == true)
+        #expect(home.alarms.first?.worsenedAt == 1_000_700)
+        home.plug("b")
+        home.look()
+        #expect(home.alarms.first?.worsenedAt == nil)
     }
 
     @Test mutating func theAppsBehindAControllerAreInItsIncident() {
@@ -89,25 +107,7 @@ import Testing
         home.facts.services[0].outage = nil
         home.place("traefik", on: ["c"])
         home.unplug("c")
-        #expect(home.incidents().map { $0.hasSuffix("because they need Traefik.") && $0.hasPrefix("c is") } == [true])
-    }
-
-    @Test(arguments: [5, 60]) mutating func theFirstStartOfAnAppIsNoOutageUnlessItIsSlow(seconds: Int) {
-        home.add("wiki")
-        home.route("wiki", host: "wiki.lan", ["/": "wiki:80"])
-        home.look()
-        home.place("wiki", on: ["a"])
-        home.look(after: seconds)
-        #expect(home.track("app/Wiki") == (seconds == 5 ? ["6 up"] : ["1 down", "61 up"]))
-        #expect(home.past.count == (seconds == 5 ? 0 : 1))
-    }
-
-    @Test mutating func podsGetTimeAfterThisNodesBoot() {
-        home.situation.hasJustBooted = true
-        home.place("immich", on: ["a"], areServing: false)
-        #expect(home.look().incidents?.map(\.kind) == ["starting"] && home.look().appsDown == "Photos is down")
-        home.situation.hasJustBooted = false
-        #expect(home.look().incidents?.map { "\($0.kind) \($0.start)" } == ["no-endpoints 1000001"])
+        #expect(home.incidents().map { $0.contains("because they need Traefik.") && $0.hasPrefix("c is") } == [true])
     }
 
     @Test mutating func servicesWithOneCauseShareAnIncident() {
@@ -120,19 +120,23 @@ import Testing
     @Test mutating func theOnlyControlPlaneExplainsTheAPIServer() {
         home.situation.nodes["c"]?.labels = ["node-role.kubernetes.io/control-plane": "true"]
         home.add("postgres", on: "c")
+        home.add("default/kubernetes", on: "c")
+        home.look(after: 0)
         home.unplug("c")
-        (home.situation.isCurrent, home.facts.problems) = (false, ["the API server is unreachable: why", "another"])
+        (home.situation.isCurrent, home.facts.problems) = (false, ["no API server", "another"])
+        home.situation.connectionProblems = ["no API server"]
         #expect(home.look().otherProblems == ["another"])
         #expect(
             home.incidents() == [
-                "c is unreachable since 1. Apps that need home/postgres may fail too. c is the only control plane, so "
-                    + "no pod is replaced."
+                "c is unreachable since 1. Apps that need home/postgres may fail too. lbd cannot tell which apps are "
+                    + "up. c is the only control plane, so no pod is replaced."
             ])
     }
 
     @Test(arguments: [
         (HostState(.stalled, .reachable), false, nil), (HostState(.left, .reachable), false, nil),
-        (HostState(.blocked, .reachable), false, nil), (HostState(.absent, .reachable), false, nil),
+        (HostState(.blocked, .reachable), false, nil),
+        (HostState(.absent, .reachable), false, "lbd on c is not responding"),
         (HostState(.silent, .unreachable, isCertain: false), false, nil),
         (HostState(.alive, .unreachable, isCertain: false), false, "c is unreachable"),
         (HostState(.silent, .reachable), false, "lbd on c is not responding"),
@@ -153,12 +157,12 @@ import Testing
         #expect(home.incidents() == [] && home.look().nodes?.last?.reason == "lbd stopped")
     }
 
-    @Test mutating func aNodeThatFailsFurtherHasANewIncident() {
+    @Test mutating func aNodeThatFailsFurtherKeepsItsIncident() {
         home.situation.hosts["c"] = HostState(.silent, .reachable)
         home.look()
         home.unplug("c")
-        #expect(home.incidents(after: 99) == ["c is unreachable since 100. No app is down."])
-        #expect(home.past == ["lbd on c was not responding from 1 to 100. No app was down."])
+        #expect(home.incidents(after: 99) == ["c is unreachable since 100. No app is down because of it."])
+        #expect(home.look().incidents?.map(\.start) == [1_000_001] && home.past == [])
     }
 
     @Test mutating func theCrashOfTheLastReplicaIsNotTheDeadNodesFault() {
@@ -173,6 +177,7 @@ import Testing
         home.unplug("b")
         home.unplug("c")
         (home.situation.connectivity, home.facts.problems) = (.cutOff, ["isolated: why"])
+        home.situation.connectionProblems = home.facts.problems
         let status = home.look()
         #expect(status.otherProblems == [])
         #expect(status.incidents?.map(\.title) == ["a is cut off from the network"] && status.appsDown == nil)
@@ -180,7 +185,9 @@ import Testing
         // The router is off, or the uplink of a and c.
         home.plug("c")
         home.situation.connectivity = .doubtful
-        #expect(home.incidents() == [] && home.look().apps?.allSatisfy { $0.state == .unknown } == true)
+        #expect(home.incidents() == ["b is unreachable since 1. lbd cannot tell which apps are up."])
+        #expect(home.look().apps?.allSatisfy { $0.state == .unknown } == true)
+        #expect(home.look().nodes?.map(\.state) == [.up, .down, .up])
     }
 
     @Test mutating func aRestartKeepsAnIncidentAndLeavesNoGap() {
@@ -232,13 +239,15 @@ import Testing
     @Test mutating func theRecordIsBounded() {
         home.unplug("c")
         home.look()
-        home.plug("c")
         home.look(after: 60)
+        home.plug("c")
+        home.look()
         for _ in 0..<150 {
             home.unplug("b")
             home.look()
             home.plug("b")
             home.look()
+            home.look(after: OpenIncident.settleSeconds)
         }
         #expect(home.track("node/b").count == 100 && home.past.count == 100 && home.past[0].hasPrefix("c was"))
         home.look(after: Availability.periodSeconds + 1)

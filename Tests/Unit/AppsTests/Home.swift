@@ -16,7 +16,7 @@ struct Home {
         shellProblems: [], lastError: nil, placement: nil, gossipTraffic: nil, peers: [])
     var situation = Situation(nodeName: "a")
     var chronicle = Chronicle()
-    var moment = Chronicle.Moment(seconds: 1_000_000, steadySeconds: 0)
+    var moment = Chronicle.Moment(seconds: 1_000_000, steadySeconds: 0, bootID: "first")
 
     init() {
         for name in ["a", "b", "c"] { situation.nodes[name] = Node(metadata: meta(name)) }
@@ -71,6 +71,7 @@ struct Home {
         moment.steadySeconds += seconds
         var status = facts
         chronicle.update(&status, in: situation, at: moment)
+        situation.newReports = []
         return status
     }
 
@@ -79,15 +80,33 @@ struct Home {
         (look(after: seconds).incidents ?? []).map(Self.text)
     }
 
-    var past: [String] { chronicle.availability.past.map(Self.text) }
+    var past: [String] { chronicle.history.past.map(Self.text) }
 
     private static func text(of incident: Incident) -> String { incident.text { "\($0 - 1_000_000)" } }
 
     /// A new daemon, after so many seconds without one.
     mutating func restart(after seconds: Int) {
         chronicle = Chronicle(chronicle.bytes(seenAt: moment.seconds))
-        moment = Chronicle.Moment(seconds: moment.seconds + seconds, steadySeconds: 0)
+        moment = Chronicle.Moment(seconds: moment.seconds + seconds, steadySeconds: 0, bootID: moment.bootID)
     }
+
+    /// The same after a boot.
+    mutating func boot(after seconds: Int, hasStopped: Bool = false) {
+        chronicle = Chronicle(chronicle.bytes(seenAt: moment.seconds, hasStopped: hasStopped))
+        moment = Chronicle.Moment(seconds: moment.seconds + seconds, steadySeconds: 0, bootID: "\(moment.seconds)")
+    }
+
+    /// Makes the only pod of a LoadBalancer Service ready or not.
+    mutating func setReady(_ name: String, _ isReady: Bool, on node: String = "b") {
+        place(name, on: [node], areServing: isReady)
+        for index in facts.services.indices where facts.services[index].name == name {
+            facts.services[index].outage =
+                isReady ? nil : .init(.noEndpoints, cause: "it has no ready endpoint", advice: "Check it.")
+        }
+    }
+
+    /// The incidents that deserve a notification.
+    var alarms: [Incident] { chronicle.incidents.filter(\.isNotable) }
 
     func track(_ key: String) -> [String] {
         (chronicle.availability.tracks[key] ?? []).map { "\($0.time - 1_000_000) \($0.state)" }

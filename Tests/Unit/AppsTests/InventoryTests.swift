@@ -78,7 +78,7 @@ import Wire
         #expect(state(apps("a.lan") { $0.hasStatus = false }) == "unknown: no address yet")
         home.add("sharing-its-address", at: "10.0.0.1")
         home.facts.services[0].outage = .init(.noEndpoints, cause: "", advice: "")
-        #expect(state(apps("a.lan")) == "down: not running")
+        #expect(state(apps("a.lan")) == "down: its ingress controller is down")
     }
 
     @Test mutating func whatTraefikRefusesByDefaultIsNotCalledFine() {

@@ -87,17 +87,6 @@ import Wire
         #expect(outage?.command?.contains(#""externalTrafficPolicy":"Cluster""#) == true)
     }
 
-    @Test func aNodeThatIsDownIsNamed() {
-        var rig = rig(on: ["pi2"], isLocal: true)
-        rig.renew("pi2")
-        #expect(outage(in: rig) == nil)
-        rig.pass(.seconds(45))
-        rig.send(.change(.upserted(.node(Node(metadata: rig.meta("", "pi2"), isUnreachable: true)))))
-        #expect(outage(in: rig)?.cause.hasPrefix("node \"pi2\" is down") == true && outage(in: rig)?.nodes == ["pi2"])
-        rig.putEndpoints("web", on: ["pi2"], areServing: false)
-        #expect(outage(in: rig)?.kind == "node-down" && outage(in: rig)?.state == "down")
-    }
-
     @Test func anOwnerThatCannotForwardIsASuspectedOutage() {
         var rig = rig(on: ["pi1"])
         rig.send(.feature(.diagnosis(Diagnosis(.noRules, "the rules are gone"))))

@@ -92,7 +92,7 @@ import Wire
     @Test(arguments: [
         ("lbd.io/forwards", "did you mean lbd.io/forward?"), ("lbd.io/titel", "did you mean lbd.io/title?"),
         ("lbd.io/webPort", "did you mean lbd.io/web-port?"), ("lbd/share", "did you mean lbd.io/share?"),
-        ("lbd.io/icon", "known names are forward, names, reschedule, share, tile, title, web-port"),
+        ("lbd.io/icon", "known names are forward, monitor, names, reschedule, share, tile, title, web-port"),
     ])
     func anUnknownLbdAnnotationIsReportedOnce(key: String, hint: String) {
         let message = "the annotation \(key) is not known: \(hint)"

@@ -12,7 +12,8 @@ import Testing
     /// `count` Services and a route are down with the node pi3.
     private func status(count: Int = 3, suppression: NodeStatus.Suppression? = nil) throws -> NodeStatus {
         var status = try NodeStatus(json: NodeStatus.busyJSON)
-        let outage = Overview.Outage(nodesDown: ["pi3"])
+        var outage = Overview.Outage(.nodeDown, cause: "its node is down", advice: "Check it.")
+        outage.nodes = ["pi3"]
         (status.problems, status.others, status.risks, status.servicesCurrent) = ([], nil, nil, true)
         status.services = (0..<count).map { number in
             var service = Overview.Service(namespace: "a", name: "s\(number)", addresses: [], readyEndpoints: 0)

@@ -23,7 +23,8 @@ import Testing
         "nodeName nodeSelector affinity topologySpreadConstraints tolerations hostNetwork containers "
             + "initContainers volumes",
         "parentRef conditions", "parentRefs hostnames rules", "parents", "path", "path backend", "paths", "phase",
-        "phase containerStatuses initContainerStatuses", "podCIDRs taints", "protocol port nodePort name appProtocol",
+        "phase containerStatuses initContainerStatuses", "podCIDRs taints unschedulable",
+        "protocol port nodePort name appProtocol",
         "ready serving", "reason", "renewTime leaseDurationSeconds", "resourceVersion", "retryAfterSeconds",
         "secretkey password", "service", "spec", "spec status", "strategy template", "type address",
         "type loadBalancerIP loadBalancerClass externalTrafficPolicy externalIPs ipFamilies ipFamilyPolicy "
@@ -32,7 +33,9 @@ import Testing
     ]
 
     /// The stored properties that are not encoded, on purpose.
-    private static let unencoded: Set = ["urlByAddress", "mark", "unansweredServices", "hungPods"]
+    private static let unencoded: Set = [
+        "urlByAddress", "mark", "unansweredServices", "hungPods", "awaitsOwnPods", "alarm",
+    ]
 
     private static let declarations = SourceFile.all().flatMap(Declaration.all)
 

@@ -29,9 +29,11 @@ private struct Shelf {
         handle(.incidents(incidents, nowSeconds: Self.epoch + seconds), on: name)
     }
 
-    mutating func begin(_ id: String = "x", kind: String = "unreachable") {
+    mutating func begin(_ id: String = "x", kind: String = "unreachable", apps: [String] = []) {
         incidents.append(Incident(id: id, kind: kind, title: "\(id) is down", start: Self.epoch + seconds))
-        incidents[incidents.count - 1].node = id
+        (incidents[incidents.count - 1].node, incidents[incidents.count - 1].notable) = (id, false)
+        incidents[incidents.count - 1].alarm.summary = "Act."
+        incidents[incidents.count - 1].apps = apps
         show()
     }
 
@@ -42,8 +44,8 @@ private struct Shelf {
         show()
     }
 
-    mutating func outage(_ id: String = "x", seconds: Int, then pause: Int = 60) {
-        begin(id)
+    mutating func outage(_ id: String = "x", seconds: Int, then pause: Int = 60, apps: [String] = []) {
+        begin(id, apps: apps)
         pass(seconds)
         end(id)
         pass(pause)
@@ -52,6 +54,11 @@ private struct Shelf {
     mutating func pass(_ count: Int) {
         for _ in 0..<count {
             seconds += 1
+            let due = incidents.indices.filter {
+                incidents[$0].end == nil && incidents[$0].start + Incident.notableSeconds == Self.epoch + seconds
+            }
+            for index in due { incidents[index].notable = true }
+            if !due.isEmpty { show() }
             for name in nodes.keys.sorted().reversed() {
                 if let request = requests[name], request.endsAt <= seconds {
                     requests[name] = nil
@@ -65,7 +72,7 @@ private struct Shelf {
         }
     }
 
-    private mutating func show() {
+    mutating func show() {
         for name in nodes.keys.sorted() { handle(.incidents(incidents, nowSeconds: Self.epoch + seconds), on: name) }
     }
 
@@ -93,7 +100,7 @@ private struct Shelf {
 
 @Suite struct NotificationSchedulerTests {
     private var shelf = Shelf()
-    private let both = ["x is down since 0.", "Resolved: x was down from 0 to 100."]
+    private let both = ["x is down since 0. Act.", "Resolved: x was down from 0 to 100."]
 
     @Test(arguments: [0, 9]) mutating func oneNodeSendsTheStartAndTheEnd(requestSeconds: Int) {
         shelf.requestSeconds = requestSeconds
@@ -113,20 +120,25 @@ private struct Shelf {
         #expect(shelf.phone == [])
     }
 
-    @Test mutating func podsThatStartAfterABootSendNothing() {
-        shelf.begin(kind: Incident.starting)
-        shelf.pass(100)
-        shelf.end()
-        shelf.pass(100)
+    @Test mutating func anAppThatKeepsFailingBrieflyIsOneAlarmAndOneEnd() {
+        for _ in 0..<4 { shelf.outage(seconds: 10, then: 50, apps: ["Wiki"]) }
         #expect(shelf.phone == [])
+        for _ in 0..<20 { shelf.outage(seconds: 10, then: 50, apps: ["Wiki"]) }
+        #expect(shelf.phone.count == 1 && shelf.phone[0].contains("It keeps failing"))
+        shelf.pass(Ledger.flapHoldSeconds)
+        #expect(shelf.phone.dropFirst() == ["Resolved: x was down from 0 to 1390. It failed 24 times."])
     }
 
-    @Test mutating func aWorseFaultOfTheSameNodeIsNews() {
+    @Test mutating func anAppThatFailsAfterTheAlarmIsNews() {
         shelf.begin(kind: "silent")
         shelf.pass(100)
-        shelf.end()
-        shelf.outage(seconds: 100)
-        #expect(shelf.phone == [both[0], "x is down since 100.", "Resolved: x was down from 100 to 200."])
+        (shelf.incidents[0].apps, shelf.incidents[0].alarm.worsenedAt) = (["Wiki"], Shelf.epoch + 100)
+        shelf.incidents[0].alarm.newFailures = ["Wiki"]
+        shelf.show()
+        shelf.pass(29)
+        #expect(shelf.phone.count == 1)
+        shelf.pass(500)
+        #expect(shelf.phone.count == 2)
     }
 
     @Test mutating func restartsRepeatNothing() {
@@ -183,7 +195,7 @@ private struct Shelf {
     @Test mutating func manyCausesAreCollected() {
         for number in 0..<50 { shelf.begin("x\(number)") }
         shelf.pass(60)
-        #expect(shelf.phone.count == 1 && shelf.phone[0].hasSuffix("And 40 other incidents."))
+        #expect(shelf.phone.count == 1 && shelf.phone[0].hasSuffix("And 47 other incidents."))
         for number in 0..<60 { shelf.outage("y\(number)", seconds: 40, then: 20) }
         #expect(shelf.phone.count <= 24)
     }
@@ -209,7 +221,7 @@ private struct Shelf {
         var incident = Incident(id: "x", kind: "", title: "a\r\nClick: http://evil\u{1b} is down", start: 0)
         incident.effects = String(repeating: "é", count: 9_000)
         let notification = Notification(Array(repeating: .init(incident: incident), count: 12), from: "a") { _ in "" }
-        #expect(notification.message.utf8.count <= 4_096 && notification.message.split(separator: "\n").count == 11)
+        #expect(notification.message.utf8.count <= 4_096 && notification.message.split(separator: "\n").count == 4)
         #expect(!notification.headers(in: .text).joined().utf8.contains(0x0a))
     }
 }

@@ -10,7 +10,7 @@ import Testing
     /// The incident in which the samples in `notifications` were recorded.
     private func outage(in release: Release) throws -> Incident {
         let chronicle = Chronicle(try release.bytes("notifications/incidents.json"))
-        let incident: Incident? = chronicle.open.map(\.incident).first { $0.node == "raspberry" }
+        let incident: Incident? = chronicle.tracker.open.values.map(\.incident).first { $0.node == "raspberry" }
         return try #require(incident)
     }
 

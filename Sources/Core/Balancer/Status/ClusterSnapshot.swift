@@ -8,11 +8,11 @@ import Wire
 /// The cluster as the features see it, at the end of one turn.
 final class ClusterSnapshot: ClusterView {
     private let parts: StatusReporter
-    let leases: [String: Lease]
+    private let api: APIClient
     let announced: Set<IPAddress>
 
-    init(_ parts: StatusReporter, leases: [String: Lease], announced: Set<IPAddress>) {
-        (self.parts, self.leases, self.announced) = (parts, leases, announced)
+    init(_ parts: StatusReporter, _ api: APIClient, announced: Set<IPAddress>) {
+        (self.parts, self.api, self.announced) = (parts, api, announced)
     }
 
     var nodeName: String { parts.state.settings.nodeName }
@@ -21,6 +21,13 @@ final class ClusterSnapshot: ClusterView {
     var isRefused: Bool { parts.state.cluster.areEndpointsRefused || isOutdated }
     var isOutdated: Bool { parts.nodes.freshness.isOutdated }
     var confirmedAt: Instant? { isUpToDate ? parts.nodes.lastWatchEventAt : nil }
+    var lastWatchEventAt: Instant? { parts.nodes.lastWatchEventAt }
+    var serverError: String? { api.watchError }
+    var connectionProblems: [String] {
+        [api.connectionProblem(isWaiting: !parts.state.cluster.hasListedNeededKinds), parts.nodes.isolationProblem]
+            .compactMap { $0 }
+    }
+    var leases: [String: Lease] { api.featureLeases.byName }
     var servicesListedAt: Instant? { parts.allocation.servicesListedAt }
     var hasPools: Bool { parts.allocation.hasPools }
     var isLeader: Bool { parts.allocation.isLeader }
@@ -41,6 +48,7 @@ final class ClusterSnapshot: ClusterView {
     var nodeObjects: [String: Node] { parts.state.cluster.nodes }
     var liveNodes: Set<String> { Set(parts.nodes.table.live.keys) }
     var hosts: [String: HostState] { parts.nodes.table.hosts }
+    var defects: [String: Defect] { parts.nodes.table.live.compactMapValues(\.defect) }
     var isUnplugged: Bool { parts.nodes.table.isUnplugged }
     var participants: Set<String> { parts.nodes.reported.participants }
     var connectivity: Connectivity { parts.nodes.table.connectivity }

@@ -18,7 +18,7 @@ extension LoadBalancer {
 
     /// The cluster as the features see it now.
     package var view: any ClusterView {
-        ClusterSnapshot(reporter, leases: api.featureLeases.byName, announced: coverage.announced)
+        ClusterSnapshot(reporter, api, announced: coverage.announced)
     }
 
     /// What it was made with.

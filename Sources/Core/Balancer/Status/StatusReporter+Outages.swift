@@ -4,24 +4,15 @@ import Layer2
 import Membership
 import Wire
 
-/// Why clients cannot reach a Service that has an address: for `lbd status`, `lbd doctor` and the Event `NotAnnounced`.
+/// Why no node announces a Service's address. Whether a failed node is behind that is for `Apps` to say.
 extension StatusReporter {
-    /// The other nodes whose pods get no traffic.
-    var downNodes: Set<String> {
-        let (hosts, objects, isCurrent) = (nodes.table.hosts, state.cluster.nodes, nodes.isViewCurrent(state))
-        return Set(objects.keys).union(hosts.keys).subtracting([state.nodeName]).filter {
-            NodeCondition(hosts[$0], objects[$0], isCurrent: isCurrent).isDown
-        }
-    }
-
     /// Records a Warning Event for each Service in `entries` that is still not announced.
     func recordNotAnnouncedEvents(for entries: [UnservedServices.Entry], in turn: inout Turn) {
-        let down = downNodes
         var reported: Set<ObjectKey> = []
         for entry in entries {
             guard let service = state.cluster.services[entry.service], !service.isBeingDeleted,
                 allocation.addressesAssigned(to: service).current.contains(entry.address),
-                let reason = unservedReason(of: service, at: addressOverview(entry.address, at: turn.now), down: down),
+                let reason = unservedReason(of: service, at: addressOverview(entry.address, at: turn.now)),
                 reported.insert(entry.service).inserted
             else { continue }
             let text = "\(entry.address) is unreachable: \(reason). \(reason.advice(for: service))"
@@ -31,18 +22,12 @@ extension StatusReporter {
 
     /// The outage of `service` because of `reason`. `cause` is its description, perhaps with the address.
     func outage(of service: Service, _ reason: UnservedReason, cause: String) -> Overview.Outage {
-        let advice = reason.advice(for: service)
-        guard case .nodesDown(let nodes) = reason else {
-            return .init(reason == .noEndpoint ? .noEndpoints : .notAnnounced, cause: cause, advice: advice)
-        }
-        var outage = Overview.Outage(.nodeDown, cause: cause, advice: advice)
-        outage.nodes = nodes.sorted()
-        return outage
+        .init(reason == .noEndpoint ? .noEndpoints : .notAnnounced, cause: cause, advice: reason.advice(for: service))
     }
 
     /// Why traffic to `shown`, an address of `service`, does not reach its endpoints; nil if it does, as far as this
-    /// node knows. `down` are the `downNodes`.
-    func unservedReason(of service: Service, at shown: Overview.Address, down: Set<String>) -> UnservedReason? {
+    /// node knows.
+    func unservedReason(of service: Service, at shown: Overview.Address) -> UnservedReason? {
         let isAnnounced = shown.owner != nil || !shown.advertisers.isEmpty
         guard state.lifecycle.isCurrent else { return isAnnounced ? nil : .clusterNotLoaded }
         guard let address = IPAddress(shown.address) else { return nil }
@@ -52,13 +37,10 @@ extension StatusReporter {
         do throws(UnservedReason) {
             // Also if the address is announced: that may be for another Service that shares it.
             own = try state.cluster.backends(of: key).trafficNodes(for: service)
-        } catch {
-            let idle = down.isEmpty ? [] : state.cluster.endpointNodes(of: key)
-            return !idle.isEmpty && idle.isSubset(of: down) ? .nodesDown(idle) : error
-        }
+        } catch { return error }
         guard !allocation.isMetalLBAnnouncingOutsideGossip(state, nodes) else { return nil }
         if case .only(let names) = own, names.isDisjoint(with: nodes.table.live.keys) {
-            return names.isDisjoint(with: down) ? .noDaemon(names) : .nodesDown(names.intersection(down))
+            return .noDaemon(names)
         }
         guard isAnnounced else { return reasonForNoCandidate(of: key, at: address, servedBy: own) }
         if let owner = shown.owner {

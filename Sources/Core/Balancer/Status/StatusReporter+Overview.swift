@@ -11,12 +11,11 @@ extension StatusReporter {
         _ api: APIClient, waitingSince: [ObjectKey: Instant], loads: [IPAddress: [MACAddress: Int]], at now: Instant
     ) -> Overview {
         let waitTime = { (key: ObjectKey) in waitingSince[key]?.duration(to: now) }
-        let down = downNodes
         let services =
             state.lifecycle.isOffline
             ? lastKnownServiceOverviews(at: now)
             : allocation.assignmentStatuses(waitTime: waitTime, state, nodes, at: now).map {
-                serviceOverview($0, loads: loads, down: down, at: now)
+                serviceOverview($0, loads: loads, at: now)
             }
         return Overview(
             leader: allocation.leader, hostAddresses: hostAddressOverviews(at: now), services: services,
@@ -27,13 +26,13 @@ extension StatusReporter {
     }
 
     private func serviceOverview(
-        _ one: AssignmentStatus, loads: [IPAddress: [MACAddress: Int]], down: Set<String>, at now: Instant
+        _ one: AssignmentStatus, loads: [IPAddress: [MACAddress: Int]], at now: Instant
     ) -> Overview.Service {
         let (service, key, held) = (one.service, one.service.metadata.key, one.service.ingressAddresses)
         let addresses = held.map { addressOverview($0, loads: loads[$0] ?? [:], at: now) }
         let host = held.first.map { $0.family == .ipv6 ? "[\($0)]" : "\($0)" }
         let links = host.flatMap { service.webPort?.url(at: $0) }.map { [Overview.Link(title: key.name, url: $0)] }
-        let unannounced = announcementOutage(of: one, at: addresses, down: down)
+        let unannounced = announcementOutage(of: one, at: addresses)
         let isUnassigned = one.assigned.addresses.isEmpty && one.problem != nil
         let outage = isUnassigned ? one.outage : unannounced ?? outageFromDefectiveOwner(of: addresses)
         return Overview.Service(
@@ -84,13 +83,13 @@ extension StatusReporter {
     // MARK: Problems
 
     /// The first address of the Service that clients cannot reach, as an outage.
-    private func announcementOutage(of one: AssignmentStatus, at addresses: [Overview.Address], down: Set<String>)
+    private func announcementOutage(of one: AssignmentStatus, at addresses: [Overview.Address])
         -> Overview.Outage?
     {
         let assigned = one.assigned
         let needed = (assigned.current.isEmpty ? assigned.former : assigned.current).map(\.description)
         for shown in addresses where needed.contains(shown.address) {
-            guard let reason = unservedReason(of: one.service, at: shown, down: down) else { continue }
+            guard let reason = unservedReason(of: one.service, at: shown) else { continue }
             let prefix = assigned.addresses.count > 1 ? "\(shown.address): " : ""
             return outage(of: one.service, reason, cause: prefix + reason.description)
         }

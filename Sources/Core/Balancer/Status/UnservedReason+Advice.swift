@@ -18,10 +18,9 @@ extension UnservedReason {
             Advice("Check that its pods exist and are ready:", "kubectl -n \(key.namespace) get pods -l \(selector)")
         case .noEndpointNode:
             Advice("Set nodeName in its EndpointSlice, or let any node announce the Service:", anyNode)
-        case .nodesDown(let nodes): Advice(nodesDown: nodes)
         case .noDaemon(let nodes):
             Advice(
-                "Install and start lbd on \(nodes.nodeListText), move the pod, or let any node announce the Service:",
+                "Start \(nodes.nodeListText) or lbd there, move the pod, or let any node announce the Service:",
                 anyNode)
         case .noPeers: Advice("Add a BGP peer, or announce the pool in layer 2 mode: see man lbd-pools.yaml.")
         case .noSession:

@@ -145,6 +145,9 @@ package struct APIClient: Sendable {
     /// The messages of the current refusals.
     package var refusalMessages: [String] { refusals.problems }
 
+    /// Why a watch is broken; nil if none is.
+    package var watchError: String? { reachability.reason }
+
     /// The status line's problem with reaching the server; nil if there is none. `isWaiting` says that lists are
     /// missing, which is reported only if nothing is refused.
     package func connectionProblem(isWaiting: Bool) -> String? {

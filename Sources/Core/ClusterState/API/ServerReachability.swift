@@ -6,7 +6,7 @@ import Wire
 struct ServerReachability {
     private static let reportDelay = Duration.seconds(2)
 
-    private var reason: String?
+    private(set) var reason: String?
     /// Whether the `reason` is that the server does not accept the credentials.
     private(set) var isRefusal = false
     private var reportAt: Instant?

@@ -8,8 +8,6 @@ package enum UnservedReason: Error, Hashable, CustomStringConvertible {
     case noEndpoint
     /// Only the endpoints' nodes may announce, and no endpoint names its node.
     case noEndpointNode
-    /// Endpoints are on these nodes, which are down, and no other node can serve instead.
-    case nodesDown(Set<String>)
     /// Only the endpoints' nodes may announce the address, and lbd runs on none of them.
     case noDaemon(Set<String>)
     /// The Service's traffic is local, and this node announces the shared address for another Service.
@@ -48,7 +46,6 @@ package enum UnservedReason: Error, Hashable, CustomStringConvertible {
         case .addressConflict: "another host also uses the address, so no node announces it until the conflict ends"
         case .noEndpoint: "it has no ready endpoint"
         case .noEndpointNode: "\(Self.local), but none of its endpoints has a nodeName"
-        case .nodesDown(let nodes): Overview.Outage(nodesDown: nodes).cause
         case .noDaemon(let nodes):
             "\(Self.local), but lbd is not running where its endpoints are: \(nodes.nodeListText)"
         case .ownerWithoutEndpoint(let node):

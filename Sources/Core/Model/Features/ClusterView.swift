@@ -20,6 +20,12 @@ package protocol ClusterView: AnyObject, Sendable {
     /// When the watches last proved to be alive, which they do every few seconds; nil while one is broken. No part
     /// reports its changes.
     var confirmedAt: Instant? { get }
+    /// The same, also while one is broken.
+    var lastWatchEventAt: Instant? { get }
+    /// Why a watch is broken; nil if none is. No part reports its changes.
+    var serverError: String? { get }
+    /// The problems in the status that are about reaching the API server or the network. No part reports their changes.
+    var connectionProblems: [String] { get }
     /// When the last successful list for `FeatureReport.listServices` was sent. Part of `services`.
     var servicesListedAt: Instant? { get }
     /// The Leases in which features share text between the nodes, by name. Each is a part of its own.
@@ -49,6 +55,8 @@ package protocol ClusterView: AnyObject, Sendable {
     var liveNodes: Set<String> { get }
     /// The verdict about each other node's host.
     var hosts: [String: HostState] { get }
+    /// What each live daemon says is wrong with its node, this one included. No part reports its changes.
+    var defects: [String: Defect] { get }
     /// Whether this node has lost the link with its address, and is still on that network by another. Part of `hosts`.
     var isUnplugged: Bool { get }
     /// The other nodes that can give and take open connections now. Part of `hosts`.

@@ -53,17 +53,6 @@ extension Overview {
             self.command = command
         }
 
-        /// The outage of a Service whose endpoints are all on these nodes, which are down.
-        package init(nodesDown nodes: some Sequence<String>) {
-            let nodes = Set(nodes)
-            self.init(
-                .nodeDown,
-                cause: "\(nodes.nodeListText) \(nodes.count == 1 ? "is" : "are") down, and no other node can serve its "
-                    + "endpoints",
-                advice: "Check the power and network of \(nodes.nodeListText), and that Kubernetes runs there.")
-            self.nodes = nodes.sorted()
-        }
-
         /// Whether clients certainly cannot reach the Service.
         package var isDown: Bool { state != State.pending.rawValue && state != State.suspected.rawValue }
 

@@ -1,6 +1,8 @@
 extension Spelling {
     /// The annotations under `lbd.io/` that users can give a Service.
-    package static let serviceAnnotations = ["forward", "names", "reschedule", "share", "tile", "title", "web-port"]
+    package static let serviceAnnotations = [
+        "forward", "monitor", "names", "reschedule", "share", "tile", "title", "web-port",
+    ]
 
     /// A message for each of the annotation `keys` that is meant for lbd but not known, ascending. `names` are the
     /// valid ones for this kind of object, without `lbd.io/`.

@@ -20,6 +20,10 @@ package final class AppReporter: Feature {
     private var chronicle: Chronicle
     private var timer: Timer?
     private var schedule: ReviewSchedule
+    private var exchange = ReportExchange()
+    private let bootID: String? = (try? File.read("/proc/sys/kernel/random/boot_id", limit: 64)).map {
+        String(decoding: $0.prefix(36), as: UTF8.self)
+    }
 
     /// A reporter on the cluster that `host` sees. `facts` makes the status of the daemon's other parts.
     package init(host: any FeatureHost, hasCluster: Bool, facts: @escaping () -> @Sendable () -> NodeStatus)
@@ -40,6 +44,13 @@ package final class AppReporter: Feature {
         if !changes.isDisjoint(with: ReviewSchedule.parts) { scheduleUpdate() }
     }
 
+    /// Takes another node's report of its incidents.
+    package func receive(_ bytes: [UInt8]) -> Bool {
+        guard let report = try? IncidentReport(bytes) else { return false }
+        if exchange.receive(report, hosts: host.view.hosts, at: host.loop.now) { scheduleUpdate() }
+        return true
+    }
+
     /// Has an account made soon.
     package func scheduleUpdate() {
         let before: Instant? = schedule.dueAt
@@ -57,35 +68,34 @@ package final class AppReporter: Feature {
                 let failed: [String] = (status.nodes ?? []).filter { $0.state == .down }.map(\.name)
                 status.risks = Risks.all(in: situation, failed: Set(failed))
             }
-            return chronicle.availability
+            return chronicle.history
         }
     }
 
     /// Records until when this node has watched.
-    package func stop(isRestart: Bool) { host.report.history?.keep(incidents: chronicle.bytes(seenAt: WallClock.now)) }
+    package func stop(isRestart: Bool) {
+        host.report.history?.keep(incidents: chronicle.bytes(seenAt: WallClock.now, hasStopped: true))
+    }
 
     private var situation: Situation {
-        var situation = Situation(host.view, hasCluster: hasCluster)
-        // The loop's clock counts from the boot.
-        situation.hasJustBooted =
-            host.loop.now < Instant(nanoseconds: 0).advanced(by: .seconds(Account.recoverySeconds))
-        for entry in host.report.history?.entries.suffix(200) ?? [] where entry.to != nil {
-            if let node = entry.from { situation.failovers[node] = entry.time }
-        }
+        var situation = Situation(host.view, hasCluster: hasCluster, at: host.loop.now)
+        exchange.describe(&situation, at: host.loop.now)
         return situation
     }
 
     private var moment: Chronicle.Moment {
         Chronicle.Moment(
             seconds: WallClock.now, steadySeconds: Int(startedAt.duration(to: host.loop.now).components.seconds),
-            isSynchronized: WallClock.isSynchronized == true)
+            isSynchronized: WallClock.isSynchronized == true, bootID: bootID)
     }
 
     private func review() {
         guard host.view.phase != .leaving else { return }
         let moment: Chronicle.Moment = moment
         let isSaveDue: Bool = schedule.begin(at: host.loop.now)
-        worker.run { [chronicle, situation, facts = facts()] in
+        let situation: Situation = situation
+        exchange.markRead()
+        worker.run { [chronicle, facts = facts()] in
             Review(after: chronicle, of: facts(), in: situation, at: moment, isSaveDue: isSaveDue)
         } completion: { [weak self] review in
             self?.finish(review, at: moment)
@@ -98,6 +108,10 @@ package final class AppReporter: Feature {
         for incident in review.begun { host.report.notifyAndKeep(incident.title, .incidentBegun) }
         for incident in review.ended { host.report.notifyAndKeep(incident.text, .incidentEnded) }
         host.report.outage = review.line
+        let report: [UInt8] = review.report.bytes
+        for node in exchange.recipients(of: review.report, among: host.view.hosts, at: host.loop.now) {
+            host.sendDatagram(report, to: node)
+        }
         onIncidents(chronicle.incidents, moment.seconds)
         schedule.finish(review, at: host.loop.now)
         if let due = schedule.dueAt { timer?.arm(at: due) }

@@ -104,7 +104,11 @@ package final class Notifier: Feature {
         sender.run { [settings] () -> Server.Failure? in
             do throws(Server.Failure) {
                 let server = try Server(settings)
-                let notification = Notification(notices, from: node) { Incident.time($0, withZone: true) }
+                let notification = Notification(
+                    notices, from: node, isTimeSynchronized: WallClock.isSynchronized != false
+                ) {
+                    Incident.time($0, withZone: true)
+                }
                 try server.send(notification, to: known[server.key]?.compactMap { IPAddress($0) } ?? [])
                 return nil
             } catch {

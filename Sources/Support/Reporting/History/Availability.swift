@@ -60,12 +60,6 @@ package struct Availability: Codable, Hashable, Sendable {
         {
             changes.removeLast()
         }
-        // A new app's pods need a moment, which is no outage.
-        if change.state == .up, changes.count == 1, key.hasPrefix(Self.key(app: "")),
-            changes[0].state == .down, change.time - changes[0].time < Incident.notableSeconds
-        {
-            changes = []
-        }
         if (changes.last?.state ?? .unknown, changes.last?.incident) != (change.state, change.incident) {
             changes.append(change)
         }
@@ -83,13 +77,11 @@ package struct Availability: Codable, Hashable, Sendable {
         }
     }
 
-    /// Keeps an incident that is over, unless it is the brief first start of its apps. Hiccups make room first.
+    /// Keeps an incident that is over. Hiccups make room first.
     package mutating func add(_ incident: Incident) {
-        let wasUp: Bool = incident.apps.contains { tracks[Self.key(app: $0)]?.contains { $0.state == .up } == true }
-        guard wasUp || incident.node != nil || !incident.isBrief else { return }
         past.append(incident)
         guard past.count > Self.incidentLimit else { return }
-        past.remove(at: past.dropLast().firstIndex(where: \.isBrief) ?? 0)
+        past.remove(at: past.dropLast().firstIndex { !$0.isNotable } ?? 0)
     }
 
     private enum CodingKeys: String, CodingKey { case tracks = "tracks", past = "past" }

@@ -116,7 +116,7 @@ extension NodeStatus {
     package var appsDown: String? {
         let names: [String] = distinctApps.filter(\.isAlarming).map(\.name)
         let count: Int = names.count + (moreAppsDown ?? 0)
-        return count > 0 ? "\(Words.appsAre(names, count: count)) down" : nil
+        return names.isEmpty ? nil : "\(Words.appsAre(names, count: count)) down"
     }
 
     /// The worst state of the monitored apps, in a few words; nil if there are none.

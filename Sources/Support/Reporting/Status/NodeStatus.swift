@@ -112,6 +112,8 @@ package struct NodeStatus: Codable, Hashable {
     package var unansweredServices: Set<String> = []
     /// For the account alone: the addresses of this node's pods that reply neither to clients nor to this node.
     package var hungPods: Set<String> = []
+    /// For the account alone: whether pods on this node are listed as ready, and have not replied since its boot.
+    package var awaitsOwnPods: Bool = false
     /// nil if there has been none.
     var lastError: LastError?
     /// nil if this node places no addresses on its interfaces.

@@ -81,7 +81,8 @@ package enum StatusInterface {
 
         # One way to reach an app; entries with the same name belong to one app. object: the Service, route or host
         # address that it is reached by. service: the one whose pods run it. state: up, down or unknown. reason: why it
-        # is not up, in a few words. incident: the id of the one that it is down with. url: the link of its tile.
+        # is not up, in a few words. incident: the id of the one that it is down with. suppression: why it raises no
+        # alarm: starting, maintenance or unmonitored. url: the link of its tile.
         type App (
           name: string,
           object: string,
@@ -89,26 +90,32 @@ package enum StatusInterface {
           state: string,
           reason: ?string,
           incident: ?string,
+          suppression: ?string,
           url: ?string
         )
 
-        # The state of a node: up, down or unknown. reason: what is wrong with it or its lbd.
+        # The state of a node: up, down or unknown. reason: what is wrong with it or its lbd. suppression: as in App.
         type NodeHealth (
           name: string,
           state: string,
-          reason: ?string
+          reason: ?string,
+          suppression: ?string
         )
 
-        # One cause, and what follows from it. id: names the cause, alike on all nodes. kind: unreachable, not-ready,
-        # silent or isolated for a node; for apps that of an Outage, or starting just after this node's boot. start,
-        # causeEnd, end: in seconds since 1970 began (UTC); a node's apps may need longer than the node. endedUnseen: it
-        # ended while lbd did not run here. effects: on the apps, and what lbd did. apps: those that are down.
+        # One outage. id: names its first cause, alike on all nodes. kind: unreachable, pods-failed, not-ready,
+        # no-pod-network, control-plane, silent or isolated for a node; for apps that of an Outage; power-cut or
+        # starting after a boot of all nodes. start, causeStart, causeEnd, end: in seconds since 1970 began (UTC); the
+        # cause in the title may begin later, and a node's apps may need longer than the node. startUnknown,
+        # endedUnseen: lbd did not see that happen. effects: on the apps, and what lbd did. apps: those that are down.
+        # notable: it has lasted long enough for a notification.
         type Incident (
           id: string,
           kind: string,
           node: ?string,
           title: string,
           start: int,
+          startUnknown: ?bool,
+          causeStart: ?int,
           causeEnd: ?int,
           end: ?int,
           endedUnseen: ?bool,
@@ -116,7 +123,8 @@ package enum StatusInterface {
           apps: []string,
           advice: ?string,
           command: ?string,
-          details: []string
+          details: []string,
+          notable: ?bool
         )
 
         # An Ingress, HTTPRoute or IngressRoute. name: NAMESPACE/NAME. backends: NAMESPACE/SERVICE:PORT. outage: its

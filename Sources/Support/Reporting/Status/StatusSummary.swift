@@ -30,11 +30,21 @@ package enum StatusSummary {
     }
 
     private static func remarks(_ status: NodeStatus) -> [String] {
-        let apps: [NodeStatus.App] = status.distinctApps
-        let unknown: [String] = apps.filter { $0.state == .unknown }.map(\.name)
-        let isWell: Bool = !apps.isEmpty && apps.allSatisfy { $0.state == .up } && status.incidents == nil
-        var lines: [String] = isWell ? ["All apps are up."] : []
+        let apps: [NodeStatus.App] = status.distinctApps.filter { $0.state != .up }
+        var lines: [String] = []
+        if let headline = status.headline, headline.state == .up, status.incidents == nil {
+            lines = ["\(headline.text)."]
+        }
+        let unknown: [String] = apps.filter { $0.state == .unknown && $0.suppression == nil }.map(\.name)
         if !unknown.isEmpty { lines.append("Not known to be up: \(Words.list(unknown)). See lbd doctor.") }
+        for reason in [NodeStatus.Suppression.starting, .maintenance] {
+            let names: [String] =
+                (status.nodes ?? []).filter { $0.suppression == reason }.map(\.name)
+                + apps.filter { $0.suppression == reason }.map(\.name)
+            if !names.isEmpty {
+                lines.append("\(Words.list(names)) \(names.count == 1 ? "is" : "are") \(reason.words).")
+            }
+        }
         lines += (status.otherProblems + status.otherFailures).map { "Problem: \($0)" }
         lines += (status.trafficWarnings ?? []).map { "Warning: \($0)" } + status.allNotes.map { "Note: \($0)" }
         return lines.flatMap { TextTable.wrapped($0, width: width) }
@@ -52,7 +62,7 @@ package enum StatusSummary {
             let (app, first) = (apps["Service \(key)"], service.addresses.first)
             return [
                 key, first?.address ?? "none", first.map(StatusTable.owner) ?? "none", app?.name ?? service.name,
-                (app?.state ?? state).rawValue,
+                app.flatMap { $0.state == .up ? nil : $0.suppression?.rawValue } ?? (app?.state ?? state).rawValue,
             ]
         }
         let titles: [String] = ["SERVICE", "ADDRESS", "OWNER", "APP", "STATE"]
@@ -70,7 +80,9 @@ package enum StatusSummary {
         var table = TextTable(titles: titles, width: width)
         table.rows = zip(rows, shown).map { row, service in
             // The incident has the cause of an outage.
-            let isExplained: Bool = service.outage?.isDown == true && status.incidents != nil
+            let app: NodeStatus.App? = apps["Service \(service.namespace)/\(service.name)"]
+            let isExplained: Bool =
+                app.map { $0.incident != nil } ?? (service.outage?.isDown == true && status.incidents != nil)
             let remark: String? = isExplained ? nil : service.problem ?? service.outage?.cause
             return TextTable.Row(cells: row.map { [$0] }, remark: remark)
         }

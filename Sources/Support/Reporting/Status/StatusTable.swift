@@ -22,10 +22,14 @@ package enum StatusTable {
 
     private static func title(_ status: NodeStatus) -> String {
         guard status.cluster ?? true else { return "lbd \(status.version) on \(status.node); without Kubernetes" }
-        let alive = status.members.count { $0.isAlive }
-        let leader = status.leader.map { "leader \($0)" } ?? "no leader"
+        // A Lease outlives its node for some seconds, and without the API server there are no Leases.
+        let nodes: [NodeStatus.NodeHealth] = status.nodes ?? []
+        let missing = Set<String>(nodes.filter { $0.state != .up && $0.name != status.node }.map(\.name))
+        let others: [String] = status.members.isEmpty ? nodes.map(\.name) : status.members.filter(\.isAlive).map(\.name)
+        let all: Set<String> = missing.union(others).union(status.members.map(\.name))
+        let leader = status.leader.flatMap { missing.contains($0) ? nil : "leader \($0)" } ?? "no leader"
         return "lbd \(status.version) on \(status.node); \(leader); "
-            + "\(alive) of \(Words.count(status.members.count, "node")) alive"
+            + "\(Set(others).subtracting(missing).count) of \(Words.count(all.count, "node")) alive"
     }
 
     private static func problems(_ status: NodeStatus) -> [String] {
