@@ -58,7 +58,8 @@ def test_it_shows_a_failover_in_60_lines(tmp_path: Path) -> None:
     assert int(lost) < max(5, int(late)), text
     dead = re.findall(r"(\w+) loses power", text)[0]
     assert f"hello from web-{dead}" not in text.partition("loses power")[2]
-    assert re.search(rf"{dead} is unreachable since .* No app is down because of it. lbd sends the", " ".join(text.split())), text
+    incident = rf"{dead} is unreachable since .* No app is down because of it. lbd sends the"
+    assert re.search(incident, " ".join(text.split())), text
     assert "token" not in text, "lbd enroll printed a kubeconfig"
 
 

@@ -94,8 +94,11 @@ extension World {
     private func truth(about service: Service) -> Oracle.Truth {
         guard let address = service.ingressAddresses.first else { return .lost }
         let owners = daemons.filter { $0.claims.keys.contains { $0.address == address } && reachesClient($0.index) }
-        // Without an owner, only the clients that still have the last one's MAC address may get through.
-        guard let entry = owners.first?.index ?? node(for: address) else { return .lost }
+        // A frozen daemon may not know that its address has failed over. Without any owner, only the clients that
+        // still have the last one's MAC address may get through.
+        guard let entry = (owners.first(where: \.isAwake) ?? owners.first)?.index ?? node(for: address) else {
+            return .lost
+        }
         let answers = answers(to: service, through: entry)
         return !answers.contains(true) ? .lost : answers.contains(false) || owners.isEmpty ? .partlyLost : .answered
     }

@@ -10,6 +10,7 @@ struct Faults {
     /// What the bypass does about each Service's pods on each failed node.
     private var bypasses: [ObjectKey: [String: NodeStatus.Bypass]] = [:]
     private let booting: Set<String>
+    private let staleNodes: Set<String>
     private let unanswered: Set<String>
     private let hungPods: Set<String>
     private let lacksBGPSession: Bool
@@ -19,12 +20,13 @@ struct Faults {
     init(_ status: NodeStatus, _ situation: Situation, conditions: [String: NodeCondition]) {
         (routing, self.conditions) = (situation.routing, conditions)
         (booting, unanswered, hungPods) = (situation.booting, status.unansweredServices, status.hungPods)
+        staleNodes = situation.isCurrent ? situation.staleNodes.subtracting([situation.nodeName]) : []
         for entry in status.bypasses ?? [] {
             if let key = ObjectKey(entry.service) { bypasses[key, default: [:]][entry.node] = entry }
         }
         lacksBGPSession = !status.peers.isEmpty && !status.peers.contains { $0.state == "Established" }
         isCalm =
-            bypasses.isEmpty && booting.isEmpty && unanswered.isEmpty && hungPods.isEmpty
+            bypasses.isEmpty && staleNodes.isEmpty && booting.isEmpty && unanswered.isEmpty && hungPods.isEmpty
             && conditions.values.allSatisfy { $0 == .up || $0 == .stopped }
     }
 
@@ -128,6 +130,14 @@ struct Faults {
             if fault.state == .down || service.outage == nil { return fault }
         }
         if let outage = service.outage { return fault(of: key, outage) }
+        // Such a node may not know that the pods have moved to it, and then does not announce.
+        if routing.services[key]?.isTrafficLocal == true,
+            let owner = service.addresses.compactMap(\.owner).first(where: staleNodes.contains)
+        {
+            return .doubt(
+                .notAnnounced, cause: "node \"\(owner)\" should announce its address, but cannot reach the API server",
+                advice: "Run this on that node:", command: "sudo lbd doctor")
+        }
         guard isAnnounced else {
             return .doubt(
                 .notAnnounced, cause: service.problem ?? "lbd knows of no node that announces its address",

@@ -123,7 +123,7 @@ struct IncidentText {
         case .cutOff: ("Check its network cable, the switch and the router.", nil)
         case .unreachable: ("Check the power and the network cable of \(place).", nil)
         case .podsFailed, .notReady: ("Run this on \(place):", "systemctl status k3s k3s-agent kubelet")
-        case .noControlPlane: ("Check that \(place) is on, and that Kubernetes runs there.", nil)
+        case .noControlPlane: ("Check Kubernetes on \(place).", nil)
         case .noPodNetwork: ("Run this on \(place):", "sudo lbd doctor")
         case .silent: ("Run this on \(place):", "systemctl status lbd")
         case .up, .stopped, .shuttingDown, .unknown: nil

@@ -12,6 +12,7 @@ struct IncidentTracker: Sendable {
         var seconds: Int
         /// How long the streak before it was.
         var lastSeconds: Int = 0
+        var namespace: String?
     }
 
     /// The id of the incident of a control plane that has several nodes, or none that is known.
@@ -64,7 +65,13 @@ struct IncidentTracker: Sendable {
         for (name, condition) in conditions {
             updateStreak(Availability.key(node: name), isUp: !condition.isFailure && condition != .unknown)
         }
-        for (name, entry) in apps { updateStreak(Availability.key(app: name), isUp: entry.app.state == .up) }
+        for (name, entry) in apps {
+            let key: String = Availability.key(app: name)
+            // Another app has taken the name.
+            if streaks[key]?.namespace ?? entry.namespace != entry.namespace { streaks[key] = nil }
+            updateStreak(key, isUp: entry.app.state == .up)
+            streaks[key]?.namespace = entry.namespace
+        }
         mergeWitnesses(from: situation)
         beginMaintenance(conditions, situation, at: now)
         updateCauses(conditions, situation, at: now)
@@ -289,10 +296,7 @@ struct IncidentTracker: Sendable {
         if let server = open[serverIncidentID], server.incident.isNotable, server.progress.lacksControlPlane {
             open[Incident.bootID] = nil
         }
-        // An app that has been up is no longer starting.
-        open = open.filter { _, each in
-            !each.isSettling || each.progress.suppression != .starting || each.cause != nil || each.incident.isBoot
-        }
+        open = open.filter { !$0.value.isSettling || $0.value.needsToSettle }
         var finished: [OpenIncident] = open.values.filter { $0.progress.quietSeconds >= OpenIncident.settleSeconds }
         for index in finished.indices {
             open[finished[index].incident.id] = nil

@@ -71,6 +71,13 @@ struct OpenIncident: Codable, Hashable, Sendable {
     /// Whether all is well, but not yet for `settleSeconds`.
     var isSettling: Bool { incident.end != nil }
 
+    /// False if the next failure has nothing to do with it: it was an app's first start, or the wait for the API
+    /// server after this daemon's start.
+    var needsToSettle: Bool {
+        if cause == nil { return progress.suppression != .starting || incident.isBoot }
+        return isVisible || progress.suppression != nil || incident.startUnknown != true
+    }
+
     /// Counts the time since the last review.
     mutating func advance(bySeconds seconds: Int) {
         var next: Progress = progress

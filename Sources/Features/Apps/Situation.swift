@@ -31,6 +31,8 @@ struct Situation: Sendable {
     var hosts: [String: HostState] = [:]
     /// What the daemons say is wrong with their own nodes.
     var defects: [String: Defect] = [:]
+    /// The nodes that have lost the API server.
+    var staleNodes: Set<String> = []
     /// The nodes that have booted, and whose pods do not reply yet although Kubernetes lists them as ready.
     var booting: Set<String> = []
     /// The reports of other nodes that have come since the last review.
@@ -75,7 +77,7 @@ extension Situation {
             isOutdated: view.isOutdated,
             staleSeconds: view.lastWatchEventAt.map { Int($0.duration(to: now).components.seconds) } ?? 0,
             serverError: view.serverError, connectionProblems: view.connectionProblems, routing: view.routing,
-            nodes: view.nodeObjects, hosts: view.hosts, defects: view.defects)
+            nodes: view.nodeObjects, hosts: view.hosts, defects: view.defects, staleNodes: view.staleNodes)
         // A watch may be dead for long before its connection breaks.
         if staleSeconds > Self.watchTimeoutSeconds { isCurrent = false }
         // A node that receives and cannot send hears the others, but gets no reply from any.

@@ -320,7 +320,7 @@ def test_a_lone_pod_is_replaced_on_request(home: Home, is_leader: bool, capsys: 
         assert lone not in pods() and pods()[stored] == name
         eventually("the reason", lambda: "hostPath volume" in home.server.shell("lbd status --json"))
         for words in (
-            f"{name} is unreachable since", "Stored is down until it returns, because its data is on it.",
+            f"{name} is unreachable since", f"Stored is down until {name} returns, because its data is there.",
             "Lone has moved to",
         ):
             _wait_for_words(home.server, "lbd status", words)

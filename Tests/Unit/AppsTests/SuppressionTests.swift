@@ -89,6 +89,16 @@ import Testing
             ])
     }
 
+    @Test mutating func theWaitForTheAPIServerAfterARestartDoesNotDateALaterFailure() {
+        home.restart(after: 1)
+        for isCurrent in [false, true, false] {
+            home.situation.isCurrent = isCurrent
+            home.look()
+        }
+        home.unplug("c")
+        #expect(home.incidents().first?.hasPrefix("c is unreachable since 4. ") == true)
+    }
+
     @Test mutating func aNodeThatAloneHasLostTheAPIServerBlamesNoServer() {
         (home.situation.isCurrent, home.situation.isOutdated) = (false, true)
         home.look()

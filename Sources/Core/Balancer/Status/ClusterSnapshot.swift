@@ -49,6 +49,7 @@ final class ClusterSnapshot: ClusterView {
     var liveNodes: Set<String> { Set(parts.nodes.table.live.keys) }
     var hosts: [String: HostState] { parts.nodes.table.hosts }
     var defects: [String: Defect] { parts.nodes.table.live.compactMapValues(\.defect) }
+    var staleNodes: Set<String> { Set(parts.nodes.table.live.filter { $0.value.view == .stale }.keys) }
     var isUnplugged: Bool { parts.nodes.table.isUnplugged }
     var participants: Set<String> { parts.nodes.reported.participants }
     var connectivity: Connectivity { parts.nodes.table.connectivity }

@@ -57,6 +57,8 @@ package protocol ClusterView: AnyObject, Sendable {
     var hosts: [String: HostState] { get }
     /// What each live daemon says is wrong with its node, this one included. No part reports its changes.
     var defects: [String: Defect] { get }
+    /// The live nodes that say that they have lost the API server. No part reports its changes.
+    var staleNodes: Set<String> { get }
     /// Whether this node has lost the link with its address, and is still on that network by another. Part of `hosts`.
     var isUnplugged: Bool { get }
     /// The other nodes that can give and take open connections now. Part of `hosts`.
