@@ -76,6 +76,7 @@ def take(cluster: Cluster, browser: Browser, folder: Path, readme: Path) -> None
     shoot("dead-node", 6, "Photos is down", "raspberry is unreachable since")
     cluster.lan.rejoin("raspberry")
     shoot("node-back", 6, "All apps are up", "raspberry was unreachable")
+    node.wait_for_line("^raspberry was unreachable")
     node.stop()
     invent_week(node)
     node.start()

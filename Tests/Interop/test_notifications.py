@@ -211,7 +211,7 @@ def test_ntfy_hears_of_a_power_cut(request, folder, victim):
             wait_for(ntfy, 2)
             time.sleep(TURN_SECONDS + 15)
             assert [(each["title"], each["tags"]) for each in ntfy.published()] == [
-                ("Jellyfin is down", ["warning"]), ("Jellyfin is no longer down", ["white_check_mark"]),
+                ("Jellyfin is down", ["warning"]), ("Jellyfin is up again", ["white_check_mark"]),
             ], ntfy.messages()
             last = ntfy.messages()[1]
             assert re.fullmatch(rf"Resolved: {dead} was unreachable {SPAN}\.{END} Jellyfin is up again\.{CLOCK}", last)

@@ -32,7 +32,10 @@ struct Account {
         for (id, var each) in tracker.open where !each.isSettling || each.progress.quietSeconds == 0 {
             updateServices(of: &each, in: situation.routing)
             if each.isSettling {
-                text.describeEnd(&each, hasNodeLeft: each.incident.node.map { conditions[$0] == nil } ?? false)
+                text.describeEnd(
+                    &each,
+                    hasNodeLeft: each.incident.node.map { conditions[$0] == nil && !tracker.servers.contains($0) }
+                        ?? false)
             } else {
                 text.describe(&each, present: tracker.presentCause(of: id, conditions, situation))
             }

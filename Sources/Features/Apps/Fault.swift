@@ -23,6 +23,11 @@ struct Fault {
     static let addressKinds = Set<String>(
         [Overview.Outage.Kind.noAddress, .noLease, .otherClass, .notAnnounced].map(\.rawValue))
 
+    /// Whether it is a doubt about the configuration, which no recovery would end.
+    var isStanding: Bool {
+        state == .unknown && [.badRoute, .foreignStatus].contains(Overview.Outage.Kind(rawValue: outage.kind))
+    }
+
     var isOfAddress: Bool { Self.addressKinds.contains(outage.kind) }
     var isOfPods: Bool { outage.kind == Overview.Outage.Kind.noEndpoints.rawValue }
 

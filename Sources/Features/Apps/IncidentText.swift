@@ -29,7 +29,7 @@ struct IncidentText {
 
     /// What has become of an app that was down.
     private enum Outcome: Hashable, Comparable {
-        case unknown, up
+        case unknown, doubtful, up
         case moved(to: String)
         case unmonitored, removed
     }
@@ -76,6 +76,7 @@ struct IncidentText {
         (open.incident.advice, open.incident.command, open.incident.details) = (nil, nil, [])
         open.incident.apps = Array(open.affected.prefix(Self.nameLimit))
         open.incident.title = title(of: open, down: [])
+        open.incident.alarm.areAppsUp = open.affected.allSatisfy { apps[$0]?.app.state == .up }
         let outcomes: [String] = recoveries(open, besides: [], limit: Self.briefLimit)
         let none: String =
             open.cause == .cutOff
@@ -243,11 +244,13 @@ struct IncidentText {
                 return !situation.knowsApps ? .unknown : inventory.isComplete ? .removed : .up
             }
             if !entry.isMonitored, entry.app.state != .up { return .unmonitored }
+            if entry.isWell, entry.app.state != .up { return .doubtful }
             return open.progress.members.contains(name) ? .unknown : open.moved[name].map(Outcome.moved) ?? .up
         }
         return outcomes.sorted { $0.key < $1.key }.map { outcome, names in
             switch outcome {
             case .unknown: "\(Words.list(names, limit: limit)) may still be down."
+            case .doubtful: "\(Self.subject(names, "has", "have", limit: limit)) no known fault now."
             case .up: "\(Self.subject(names, "is", "are", limit: limit)) up again."
             case .moved(let node): "\(Self.subject(names, "has", "have", limit: limit)) moved to \(node)."
             case .unmonitored: "\(Self.subject(names, "is", "are", limit: limit)) no longer monitored."

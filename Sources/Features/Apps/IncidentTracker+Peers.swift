@@ -23,7 +23,9 @@ extension IncidentTracker {
         for report in situation.newReports {
             let (ids, sendersID) = (Set(report.entries.map(\.id)), Fault.incident(ofNode: report.sender))
             if ids.contains(Incident.bootID) { bootedPeers.insert(report.sender) }
-            if !bootedPeers.contains(report.sender) { open[Incident.bootID] = nil }
+            if !bootedPeers.contains(report.sender), open[Incident.bootID]?.incident.isNotable == false {
+                open[Incident.bootID] = nil
+            }
             // It was neither off nor cut off, so this node was.
             if let process = open[sendersID]?.progress.doubtedProcess, !ids.contains(sendersID),
                 situation.hosts[report.sender]?.process == process

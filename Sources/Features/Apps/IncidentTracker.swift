@@ -48,6 +48,9 @@ struct IncidentTracker: Sendable {
         (open[Incident.bootID], bootedPeers) = (boot, [])
     }
 
+    /// Whether the whole cluster has just booted. An app that does not start keeps that incident open for longer.
+    private var isBooting: Bool { open[Incident.bootID]?.progress.graceSeconds ?? 0 > 0 }
+
     /// The incident of each app that has one, by the app's name.
     var memberships: [String: String] {
         Dictionary(open.flatMap { id, each in each.progress.members.map { ($0, id) } }, uniquingKeysWith: min)
@@ -69,7 +72,7 @@ struct IncidentTracker: Sendable {
             let key: String = Availability.key(app: name)
             // Another app has taken the name.
             if streaks[key]?.namespace ?? entry.namespace != entry.namespace { streaks[key] = nil }
-            updateStreak(key, isUp: entry.app.state == .up)
+            updateStreak(key, isUp: entry.isWell)
             streaks[key]?.namespace = entry.namespace
         }
         mergeWitnesses(from: situation)
@@ -109,8 +112,8 @@ struct IncidentTracker: Sendable {
         for name in nowCordoned.subtracting(cordoned).union(nowShuttingDown.subtracting(shuttingDown)) {
             let id: String = Fault.incident(ofNode: name)
             // Who cordons a node that has just failed is not doing maintenance.
-            guard open[id].map({ $0.progress.isFailing && $0.isVisible }) != true || nowShuttingDown.contains(name)
-            else { continue }
+            let hasFailed: Bool = conditions[name]?.isFailure == true && open[id]?.isVisible == true
+            guard !hasFailed || nowShuttingDown.contains(name) else { continue }
             open[id, default: OpenIncident(id: id, at: now)].suppress(as: .maintenance)
         }
         (cordoned, shuttingDown) = (nowCordoned, nowShuttingDown)
@@ -134,7 +137,7 @@ struct IncidentTracker: Sendable {
             guard present != .unknown, present.isFailure || open[id] != nil else { continue }
             var each: OpenIncident = open[id] ?? OpenIncident(id: id, at: now)
             // After a power cut of the house, the nodes come back one after the other.
-            if open[id] == nil, open[Incident.bootID] != nil {
+            if open[id] == nil, isBooting {
                 each.suppress(as: .starting, forSeconds: OpenIncident.controlPlaneSeconds)
             }
             var start: Int? = node.flatMap { failureTime(of: Availability.key(node: $0), at: now) }
@@ -161,7 +164,7 @@ struct IncidentTracker: Sendable {
         }
         var memberships: [String: String] = memberships
         for (name, id) in memberships {
-            guard apps[name].map({ $0.app.state == .up || !$0.isMonitored }) ?? isComplete else { continue }
+            guard apps[name].map({ $0.isWell || !$0.isMonitored }) ?? isComplete else { continue }
             open[id]?.progress.members.remove(name)
             memberships[name] = nil
         }
@@ -193,7 +196,7 @@ struct IncidentTracker: Sendable {
     }
 
     private func newestIncident(ofNodesBehind fault: Fault) -> String? {
-        let nodesBack: [String] = open[Incident.bootID] == nil ? fault.nodesBack : []
+        let nodesBack: [String] = isBooting ? [] : fault.nodesBack
         return (fault.incidents + nodesBack.map(Fault.incident)).compactMap { open[$0]?.incident }
             .filter { $0.node != nil }.max { $0.start < $1.start }?.id
     }
@@ -216,7 +219,12 @@ struct IncidentTracker: Sendable {
         } else if !isNew, each.progress.suppression == .starting, each.incident.node == nil, !each.incident.isBoot {
             each.progress.suppression = nil
         }
-        if start != nil, !isRelapse { each.recordNews(about: name, at: now) }
+        if start != nil, !isRelapse {
+            each.recordNews(about: name, at: now)
+        } else if !isNew, !each.affected.contains(name) {
+            // It was not known, as while the control plane was away, and its pods may only need time to start.
+            each.recordNews(about: name, at: now + OpenIncident.controlPlaneSeconds)
+        }
         each.add(app: name, since: start, at: now)
         open[id] = each
         return id
@@ -224,7 +232,7 @@ struct IncidentTracker: Sendable {
 
     /// The open incident that explains the failure of an app although its present `fault` does not name it.
     private func widerIncident(for fault: Fault, at now: Int) -> String? {
-        if open[Incident.bootID] != nil { return Incident.bootID }
+        if isBooting { return Incident.bootID }
         guard fault.isOfPods else { return nil }
         // Pods are found dead when the control plane is back. During maintenance they are evicted, or lose their
         // database.
@@ -234,7 +242,7 @@ struct IncidentTracker: Sendable {
         {
             return serverIncidentID
         }
-        return open.filter { $0.value.progress.suppression == .maintenance }.keys.min()
+        return open.filter(\.value.isInMaintenance).keys.min()
     }
 
     /// The id for an app that fails by itself. Apps that lose their addresses together share one, although each node
@@ -278,7 +286,7 @@ struct IncidentTracker: Sendable {
         var isUndecided: Bool = present == .unknown || !members.isEmpty
         let waitsForAll: Bool = each.incident.isBoot || each.progress.controlPlaneSeconds > 0
         if situation.booting.contains(where: { waitsForAll || $0 == each.incident.node }) { isUndecided = true }
-        if each.progress.graceSeconds > 0, let node = each.incident.node {
+        if each.progress.graceSeconds > 0, each.progress.suppression != nil, let node = each.incident.node {
             isUndecided = isUndecided || cordoned.contains(node) || present == .shuttingDown
         } else if each.incident.isBoot, each.progress.graceSeconds > 0 {
             isUndecided = isUndecided || !situation.knowsApps || !situation.isCurrent && situation.hasCluster

@@ -9,7 +9,12 @@ struct Inventory {
         var app: NodeStatus.App
         var namespace: String
         var fault: Fault?
-        var isMonitored: Bool
+        var isMonitored: Bool = true
+        /// Whether the evidence is current.
+        var isCurrent: Bool
+
+        /// Whether it is up, as far as lbd can ever tell.
+        var isWell: Bool { app.state == .up || isCurrent && fault?.isStanding == true }
     }
 
     /// The most entries of Services and of routes, and the most routes in a status.
@@ -48,7 +53,9 @@ struct Inventory {
 
     /// Of each app, the entry with its worst state.
     var worstEntries: [String: Entry] {
-        Dictionary(entries.map { ($0.app.name, $0) }) { $0.app.state == .down || $1.app.state == .up ? $0 : $1 }
+        Dictionary(entries.map { ($0.app.name, $0) }) {
+            $0.app.state == .down || $1.app.state == .up || $1.isWell && !$0.isWell ? $0 : $1
+        }
     }
 
     /// "Up" needs current evidence. Without the API server, only a failed node still proves that an app is down.
@@ -63,7 +70,7 @@ struct Inventory {
             (app.state, app.reason) = (.unknown, "state not known")
         }
         if !isMonitored { unmonitored.insert("\(namespace)/\(app.name)") }
-        entries.append(Entry(app: app, namespace: namespace, fault: fault, isMonitored: true))
+        entries.append(Entry(app: app, namespace: namespace, fault: fault, isCurrent: isCurrent))
     }
 
     /// Another node may have seen more, such as the clients of a pod that hangs.

@@ -68,6 +68,12 @@ struct OpenIncident: Codable, Hashable, Sendable {
     /// Whether people are shown it. An API server that restarts is only a problem in the status.
     var isVisible: Bool { progress.suppression == nil && (progress.hasFailed || incident.isNotable) }
 
+    /// Whether its node was cordoned or shut down in the last ten minutes.
+    var isInMaintenance: Bool {
+        incident.node != nil && progress.graceSeconds > 0
+            && (progress.suppression == .maintenance || incident.isNotable)
+    }
+
     /// Whether all is well, but not yet for `settleSeconds`.
     var isSettling: Bool { incident.end != nil }
 
@@ -88,9 +94,10 @@ struct OpenIncident: Codable, Hashable, Sendable {
         progress = next
     }
 
-    /// Raises no alarm for so many seconds, unless it has raised one already.
+    /// Raises no alarm for so many seconds. If it has raised one already, it stays visible and raises no further one.
     mutating func suppress(as reason: NodeStatus.Suppression, forSeconds seconds: Int = graceSeconds) {
-        if !incident.isNotable { (progress.suppression, progress.graceSeconds) = (reason, seconds) }
+        progress.graceSeconds = seconds
+        if !incident.isNotable { progress.suppression = reason }
     }
 
     /// Records a failure that began at `start`, or with nil at an unknown time before `now`.
@@ -102,7 +109,13 @@ struct OpenIncident: Codable, Hashable, Sendable {
 
     /// Records the present failure of its node or the control plane; nil if there is none.
     mutating func recordCause(_ present: NodeCondition?, since start: Int?, at now: Int) {
-        if let present, present.isWorse(than: cause) {
+        if let present, present != cause, !isSettling, let end = incident.causeEnd,
+            now - end >= Self.controlPlaneSeconds
+        {
+            // The node is back, and stays in a lesser failure.
+            (incident.kind, incident.causeStart, incident.causeEnd) = (present.rawValue, start ?? end, nil)
+            if start != nil { recordNews(about: nil, at: now) }
+        } else if let present, present.isWorse(than: cause) {
             recordFailure(since: start, at: now)
             let isLater: Bool = (start ?? now) - incident.start >= Incident.notableSeconds
             if present != .noControlPlane { progress.hasFailed = true }
@@ -132,8 +145,10 @@ struct OpenIncident: Codable, Hashable, Sendable {
     /// without it.
     mutating func recordNews(about app: String?, at now: Int) {
         guard incident.isNotable, !isSettling else { return }
-        if now - (incident.alarm.worsenedAt ?? 0) > Self.gapSeconds { incident.alarm.newFailures = [] }
-        incident.alarm.worsenedAt = now
+        let last: Int = incident.alarm.worsenedAt ?? 0
+        // The alarm about the earlier ones is out by then.
+        if now - last > 2 * Incident.notableSeconds + Self.controlPlaneSeconds { incident.alarm.newFailures = [] }
+        incident.alarm.worsenedAt = max(last, now + progress.graceSeconds)
         incident.alarm.newFailures.insert(app)
     }
 

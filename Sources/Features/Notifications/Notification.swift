@@ -63,7 +63,8 @@ struct Notification: Encodable, Hashable, Sendable {
         guard let first = notices.first else { return "" }
         let apps: [String] = Words.distinct(notices.flatMap(\.incident.apps))
         guard first.incident.end == nil else {
-            return apps.isEmpty ? "Resolved: \(first.incident.title)" : "\(Words.appsAre(apps)) no longer down"
+            let areUp: Bool = !apps.isEmpty && notices.allSatisfy(\.incident.alarm.areAppsUp)
+            return areUp ? "\(Words.appsAre(apps)) up again" : "Resolved: \(first.incident.title)"
         }
         guard !apps.isEmpty else { return first.incident.title }
         return "\(Words.appsAre(apps)) \(notices.allSatisfy(\.isFlapping) ? "failing repeatedly" : "down")"

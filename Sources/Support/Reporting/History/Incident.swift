@@ -11,6 +11,8 @@ package struct Incident: Codable, Hashable, Sendable {
         package var worsenedAt: Int?
         /// The names of those apps, and nil for its node.
         package var newFailures: Set<String?> = []
+        /// Whether it has ended with all its apps up, and none removed or no longer monitored.
+        package var areAppsUp: Bool = false
         /// Whether all is well, but not yet for long enough to say so.
         package var isSettling: Bool = false
     }
