@@ -19,7 +19,7 @@ extension IncidentTracker {
     }
 
     /// Drops what the sender of a report disproves by having kept running.
-    mutating func mergeWitnesses(from situation: Situation) {
+    mutating func dropIncidentsDisprovedByPeers(from situation: Situation) {
         for report in situation.newReports {
             let (ids, sendersID) = (Set(report.entries.map(\.id)), Fault.incident(ofNode: report.sender))
             if ids.contains(Incident.bootID) { bootedPeers.insert(report.sender) }
@@ -36,7 +36,7 @@ extension IncidentTracker {
     }
 
     /// Moves each app into the incident that another node has for it, if that one takes precedence.
-    mutating func mergeIncidents(from situation: Situation, apps: [String: Inventory.Entry], at now: Int) {
+    mutating func adoptPeerIncidents(from situation: Situation, apps: [String: Inventory.Entry], at now: Int) {
         guard !situation.newReports.isEmpty else { return }
         let names = Dictionary<UInt32, String>(apps.keys.map { (IncidentReport.key(app: $0), $0) }) { min($0, $1) }
         var memberships: [String: String] = memberships

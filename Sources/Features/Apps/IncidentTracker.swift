@@ -75,11 +75,11 @@ struct IncidentTracker: Sendable {
             updateStreak(key, isUp: entry.isWell)
             streaks[key]?.namespace = entry.namespace
         }
-        mergeWitnesses(from: situation)
+        dropIncidentsDisprovedByPeers(from: situation)
         beginMaintenance(conditions, situation, at: now)
         updateCauses(conditions, situation, at: now)
         updateMembers(apps, inventory, situation, at: now)
-        mergeIncidents(from: situation, apps: apps, at: now)
+        adoptPeerIncidents(from: situation, apps: apps, at: now)
         for id in open.keys.sorted() { updateProgress(of: id, conditions, apps, situation, at: now) }
         wasCurrent = situation.isCurrent
         return removeFinished(situation)
@@ -111,7 +111,7 @@ struct IncidentTracker: Sendable {
         let nowShuttingDown = Set<String>(situation.hosts.filter { $0.value.daemon == .shuttingDown }.keys)
         for name in nowCordoned.subtracting(cordoned).union(nowShuttingDown.subtracting(shuttingDown)) {
             let id: String = Fault.incident(ofNode: name)
-            // Who cordons a node that has just failed is not doing maintenance.
+            // A cordon after the node has failed is a reaction, and must not suppress the alarm.
             let hasFailed: Bool = conditions[name]?.isFailure == true && open[id]?.isVisible == true
             guard !hasFailed || nowShuttingDown.contains(name) else { continue }
             open[id, default: OpenIncident(id: id, at: now)].suppress(as: .maintenance)
@@ -210,7 +210,7 @@ struct IncidentTracker: Sendable {
         // An app that fails again at once is still in the same outage.
         let isRelapse: Bool = last != nil && streaks[key]?.lastSeconds ?? 0 < OpenIncident.settleSeconds
         let id: String =
-            causing ?? (isRelapse ? last : nil) ?? (isNew ? nil : widerIncident(for: fault, at: now))
+            causing ?? (isRelapse ? last : nil) ?? (isNew ? nil : openIncidentExplaining(fault, at: now))
             ?? ownIncident(of: entry, fault, isNew: isNew)
         var each: OpenIncident = open[id] ?? OpenIncident(id: id, at: now)
         if open[id] == nil {
@@ -220,10 +220,10 @@ struct IncidentTracker: Sendable {
             each.progress.suppression = nil
         }
         if start != nil, !isRelapse {
-            each.recordNews(about: name, at: now)
+            each.recordFurtherFailure(about: name, at: now)
         } else if !isNew, !each.affected.contains(name) {
             // It was not known, as while the control plane was away, and its pods may only need time to start.
-            each.recordNews(about: name, at: now + OpenIncident.controlPlaneSeconds)
+            each.recordFurtherFailure(about: name, at: now + OpenIncident.controlPlaneSeconds)
         }
         each.add(app: name, since: start, at: now)
         open[id] = each
@@ -231,7 +231,7 @@ struct IncidentTracker: Sendable {
     }
 
     /// The open incident that explains the failure of an app although its present `fault` does not name it.
-    private func widerIncident(for fault: Fault, at now: Int) -> String? {
+    private func openIncidentExplaining(_ fault: Fault, at now: Int) -> String? {
         if isBooting { return Incident.bootID }
         guard fault.isOfPods else { return nil }
         // Pods are found dead when the control plane is back. During maintenance they are evicted, or lose their
@@ -262,7 +262,7 @@ struct IncidentTracker: Sendable {
         guard let before = open[old] else { return }
         let start: Int? = before.incident.startUnknown == true ? nil : before.incident.start
         let isNews: Bool = !before.incident.isNotable && start != nil && open[new]?.affected.contains(name) == false
-        if isNews, let start { open[new]?.recordNews(about: name, at: start) }
+        if isNews, let start { open[new]?.recordFurtherFailure(about: name, at: start) }
         open[new]?.add(app: name, since: start, at: now)
         open[old]?.progress.members.remove(name)
         open[old]?.affected.removeAll { $0 == name }

@@ -45,7 +45,7 @@ struct Inventory {
             entries[index].isMonitored = !unmonitored.contains("\(entries[index].namespace)/\(entries[index].app.name)")
         }
         arrange()
-        for index in entries.indices { applyWhatOthersKnow(to: index) }
+        for index in entries.indices { markUnknownIfDownElsewhere(at: index) }
         let notes: [String] =
             links.notes.prefix(Self.listLimit) + (isComplete ? [] : ["lbd lists only the first \(Self.limit) apps"])
         if !notes.isEmpty { status.notes = (status.notes ?? []) + notes }
@@ -74,7 +74,7 @@ struct Inventory {
     }
 
     /// Another node may have seen more, such as the clients of a pod that hangs.
-    private mutating func applyWhatOthersKnow(to index: Int) {
+    private mutating func markUnknownIfDownElsewhere(at index: Int) {
         guard !situation.downElsewhere.isEmpty, entries[index].app.state == .up,
             situation.downElsewhere.contains(IncidentReport.key(app: entries[index].app.name))
         else { return }

@@ -60,7 +60,9 @@ struct Links {
         }
         let wish: Bool? = Self.flag(Service.tileAnnotation, in: annotations)
         if wish == nil { ignored.append((Service.tileAnnotation, "`false` to hide the tile")) }
-        for (annotation, expected) in ignored { noteIgnored(annotation, in: annotations, of: object(), use: expected) }
+        for (annotation, expected) in ignored {
+            recordInvalidAnnotation(annotation, in: annotations, of: object(), use: expected)
+        }
         return wish != false
     }
 
@@ -68,7 +70,8 @@ struct Links {
     mutating func isMonitored(_ annotations: [String: String], of object: String) -> Bool {
         let wish: Bool? = Self.flag(Service.monitorAnnotation, in: annotations)
         if wish == nil {
-            noteIgnored(Service.monitorAnnotation, in: annotations, of: object, use: "`false` for no alarms")
+            recordInvalidAnnotation(
+                Service.monitorAnnotation, in: annotations, of: object, use: "`false` for no alarms")
         }
         return wish != false
     }
@@ -78,7 +81,9 @@ struct Links {
         Bool(annotations[annotation].flatMap(Service.trimmedOrNilIfBlank)?.lowercased() ?? "true")
     }
 
-    private mutating func noteIgnored(_ key: String, in annotations: [String: String], of object: String, use: String) {
+    private mutating func recordInvalidAnnotation(
+        _ key: String, in annotations: [String: String], of object: String, use: String
+    ) {
         let text: String = shortened(annotations[key] ?? "", limit: TextLimit.name)
         notes.append("\(object): \"\(key): \(text)\" is ignored; use \(use)")
     }

@@ -114,7 +114,7 @@ struct OpenIncident: Codable, Hashable, Sendable {
         {
             // The node is back, and stays in a lesser failure.
             (incident.kind, incident.causeStart, incident.causeEnd) = (present.rawValue, start ?? end, nil)
-            if start != nil { recordNews(about: nil, at: now) }
+            if start != nil { recordFurtherFailure(about: nil, at: now) }
         } else if let present, present.isWorse(than: cause) {
             recordFailure(since: start, at: now)
             let isLater: Bool = (start ?? now) - incident.start >= Incident.notableSeconds
@@ -125,7 +125,7 @@ struct OpenIncident: Codable, Hashable, Sendable {
             // An app has kept the incident open, and the node fails again.
             if let end = incident.causeEnd, !isSettling, now - end >= Self.settleSeconds {
                 incident.causeStart = start ?? now
-                recordNews(about: nil, at: now)
+                recordFurtherFailure(about: nil, at: now)
             }
             (incident.causeEnd, incident.endedUnseen) = (nil, nil)
         } else if cause != nil, incident.causeEnd == nil {
@@ -143,7 +143,7 @@ struct OpenIncident: Codable, Hashable, Sendable {
 
     /// Records that an app, or with nil the node, has failed after it had been up. An alarm may have been sent
     /// without it.
-    mutating func recordNews(about app: String?, at now: Int) {
+    mutating func recordFurtherFailure(about app: String?, at now: Int) {
         guard incident.isNotable, !isSettling else { return }
         let last: Int = incident.alarm.worsenedAt ?? 0
         // The alarm about the earlier ones is out by then.

@@ -45,8 +45,8 @@ import Testing
     @Test mutating func aBriefFailureDoesNotEraseTheNewsOfAnother() {
         var open = OpenIncident(id: "node/b", at: 0)
         (open.incident.notable, open.incident.apps) = (true, ["Pihole"])
-        open.recordNews(about: "Pihole", at: 1_000)
-        open.recordNews(about: "Wiki", at: 1_015)
+        open.recordFurtherFailure(about: "Pihole", at: 1_000)
+        open.recordFurtherFailure(about: "Wiki", at: 1_015)
         #expect(open.incident.worsenedAt == 1_015)
     }
 

@@ -124,7 +124,8 @@ struct Strip {
     private static func mark(_ slots: Range<Int>, isMinor: Bool, title: String?) -> Markup {
         """
         <rect class="\(isMinor ? "minor" : "down")" x="\(slots.lowerBound - 1)" y="\(isMinor ? 4 : 0)" \
-        width="\(slots.count + 1)" height="\(isMinor ? 8 : 12)"><title>\(title ?? words(isMinor: isMinor))</title></rect>
+        width="\(slots.count + 1)" height="\(isMinor ? 8 : 12)">\
+        <title>\(title ?? words(isMinor: isMinor))</title></rect>
         """
     }
 }
