@@ -221,8 +221,8 @@ struct IncidentTracker: Sendable {
         }
         if start != nil, !isRelapse {
             each.recordFurtherFailure(about: name, at: now)
-        } else if !isNew, !each.affected.contains(name) {
-            // It was not known, as while the control plane was away, and its pods may only need time to start.
+        } else if causing == nil, streaks[key]?.lastSeconds ?? 0 > 0, !each.affected.contains(name) {
+            // This daemon saw it up before the control plane went away. Its pods may only need time to start.
             each.recordFurtherFailure(about: name, at: now + OpenIncident.controlPlaneSeconds)
         }
         each.add(app: name, since: start, at: now)

@@ -47,7 +47,8 @@ enum NodeCondition: String, Hashable, Sendable {
         if host.reachability == .unreachable {
             // An lbd may be heard by Wi-Fi while its pods need the cable.
             let hasLostCable: Bool = host.daemon == .alive && !situation.isUnplugged
-            self = host.isCertain || hasLostCable || node?.isUnreachable == true ? .unreachable : .unknown
+            let isProven: Bool = host.isCertain || hasLostCable || node?.isUnreachable == true
+            self = isProven && !situation.isMute ? .unreachable : .unknown
         } else if host.daemon == .shuttingDown {
             self = .shuttingDown
         } else if hasLostPods || host.pods != .noKnownFault {

@@ -43,6 +43,11 @@ struct Situation: Sendable {
     /// Whether this node can tell the state of any app.
     var knowsApps: Bool { connectivity == .connected && (isListed && !isOutdated || !hasCluster) }
 
+    /// Whether this node hears others but gets no reply from any, as if it could receive and not send.
+    var isMute: Bool {
+        hosts.values.allSatisfy { $0.reachability == .unreachable } && hosts.values.contains { $0.daemon == .suspected }
+    }
+
     /// Whether the API server is unavailable; nil if the fault may be this node's.
     var lacksControlPlane: Bool? {
         !hasCluster || isCurrent || isOutdated ? false : connectivity == .connected ? true : nil
@@ -80,10 +85,6 @@ extension Situation {
             nodes: view.nodeObjects, hosts: view.hosts, defects: view.defects, staleNodes: view.staleNodes)
         // A watch may be dead for long before its connection breaks.
         if staleSeconds > Self.watchTimeoutSeconds { isCurrent = false }
-        // A node that receives and cannot send hears the others, but gets no reply from any.
-        let isMute: Bool =
-            hosts.values.allSatisfy { $0.reachability == .unreachable }
-            && hosts.values.contains { $0.daemon == .suspected }
         if isMute, connectivity == .connected { connectivity = .doubtful }
     }
 }
