@@ -148,6 +148,21 @@ def _shape(value: Any, path: str = "") -> set[str]:
     return {f"{path}: {type(value).__name__}"}
 
 
+def _cause_an_incident(cluster: Cluster, node: LbdNode) -> None:
+    """In 0.6 an app that has never been up is one too. Now it has to be up first."""
+    namespace = cluster.namespace()
+    cluster.pods(namespace, "brief", [node.name])
+    cluster.service(namespace, "brief")
+
+    def is_known_to_have_run() -> bool:
+        file = Path(node.settings["state"]) / "history/incidents.json"
+        return file.exists() and "app/Brief" in file.read_text()
+
+    eventually("the app's start", is_known_to_have_run)
+    cluster.control.delete(f"/api/v1/namespaces/{namespace}/pods/brief-{node.name}?gracePeriodSeconds=0")
+    eventually("the incident", lambda: node.status().get("incidents"))
+
+
 def test_the_status_has_all_that_the_last_release_told(cluster: Cluster) -> None:
     """Each release's `lbd status` reads the other's daemon; every key of `--json` is there, of the same kind; every
     type and field of the Varlink interface is declared."""
@@ -164,6 +179,7 @@ def test_the_status_has_all_that_the_last_release_told(cluster: Cluster) -> None
             eventually("its gossip", lambda: node.status().get("gossipTraffic"), 20)
             if daemon == lbd_binary():
                 eventually("its note", lambda: node.status().get("notes"))
+                _cause_an_incident(cluster, node)
             for client in both:
                 # Since 0.6, the text without it is a summary.
                 details = ["--all"] if client == lbd_binary() or released_version() >= (0, 6) else []
