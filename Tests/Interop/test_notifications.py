@@ -202,6 +202,8 @@ def test_ntfy_hears_of_a_power_cut(request, folder, victim):
         cluster.add_service("jellyfin", [pod], dead)
         with notifying(cluster, ntfy.url, own) as resolver:
             resolver.process.signal(signal.SIGSTOP)
+            # A daemon that has only just started has not seen the node up, and marks the time as not known.
+            time.sleep(2)
             cluster.power_off(dead)
             (first,) = wait_for(ntfy, 1)
             assert re.match(rf"{dead} is unreachable since {TIME}\. Jellyfin is down", first)
