@@ -50,8 +50,7 @@ struct Faults {
         let recovering: [String] = (bypasses[key] ?? [:]).filter {
             $1.state == NodeStatus.Bypass.State.down.rawValue && $1.cause == NodeStatus.Bypass.Cause.recovering.rawValue
         }.map(\.key)
-        let ready = routing.slices.endpoints(of: key).filter(\.isServing)
-        guard recovering.isEmpty, !ready.allSatisfy({ $0.address.map(hungPods.contains) == true }) else {
+        guard recovering.isEmpty, !hasOnlyHungPods(key) else {
             let cause: String =
                 recovering.isEmpty
                 ? "its pods are listed as ready, but accept no connections"
@@ -61,6 +60,15 @@ struct Faults {
             return Fault(outage: outage, words: "not responding", incidents: ["pods/\(key)"], nodesBack: recovering)
         }
         return doubt(about: key, on: places)
+    }
+
+    /// A pod of both families is found to hang only at the address that its clients use.
+    private func hasOnlyHungPods(_ key: ObjectKey) -> Bool {
+        guard !hungPods.isEmpty else { return false }
+        return Dictionary(grouping: routing.slices[key], by: \.addressFamily).values.contains { slices in
+            let ready: [EndpointSlice.Endpoint] = slices.flatMap(\.endpoints).filter(\.isServing)
+            return !ready.isEmpty && ready.allSatisfy { $0.address.map(hungPods.contains) == true }
+        }
     }
 
     /// Why some or all requests to the pods on these `places` may fail.
