@@ -69,10 +69,12 @@ extension IncidentTracker {
         } else if !isNew, each.progress.suppression == .starting, each.incident.node == nil, !each.incident.isBoot {
             each.progress.suppression = nil
         }
+        let wasSeenUp: Bool = causing == nil && streaks[key]?.lastSeconds ?? 0 > 0
+        let isAfterAlarm: Bool = each.progress.controlPlaneSeconds >= OpenIncident.controlPlaneSeconds
         if start != nil, !isRelapse {
             each.recordFurtherFailure(about: name, at: now)
-        } else if causing == nil, streaks[key]?.lastSeconds ?? 0 > 0, !each.affected.contains(name) {
-            // This daemon saw it up before the control plane went away. Its pods may only need time to start.
+        } else if wasSeenUp || isAfterAlarm, !each.affected.contains(name) {
+            // The alarm about the control plane could not name it. Its pods may only need time to start.
             each.recordFurtherFailure(about: name, at: now + OpenIncident.controlPlaneSeconds)
         }
         each.add(app: name, since: start, at: now)
