@@ -28,6 +28,8 @@ final class Machine {
     var reportedAt = Instant.zero
     /// With a slow Kubernetes: when its API server begins to work, if it has one.
     var apiStartsAt = Instant.zero
+    /// When the proxy works again by which a k3s agent reaches the API server.
+    var apiProxyStartsAt = Instant.zero
     /// How long it stays off after its next shutdown; nil for a random time.
     var offTime: Duration?
     var isMarkedUnreachable = false

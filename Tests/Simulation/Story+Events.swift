@@ -60,9 +60,17 @@ extension Story {
             world.oracle.isRouterOff = false
             world.pass(.seconds(180))
             world.awaitKubelets()
-        case .serverStaysOff, .wholeHouse:
-            for each in all { world.cutPower(each, for: each == 0 && self == .serverStaysOff ? .seconds(420) : time) }
-            world.pass(self == .serverStaysOff ? .seconds(420) : time)
+        case .serverStaysOff, .wholeHouse, .appStaysDead, .appStaysDeadAfterLateServer:
+            let serverTime = [.wholeHouse, .appStaysDead].contains(self) ? time : .seconds(420)
+            pod.hasCrashed = [.appStaysDead, .appStaysDeadAfterLateServer].contains(self)
+            for each in all { world.cutPower(each, for: each == 0 ? serverTime : time) }
+            world.pass(serverTime)
+            world.awaitKubelets()
+            if pod.hasCrashed { world.pass(.seconds(700)) }
+            pod.hasCrashed = false
+        case .stoppedAgent: stopAgent(worker, for: time + .seconds(60), in: &world)
+        case .stoppedKubelet:
+            world.machines[worker].kubeletStartsAt = world.now.advanced(by: time + .seconds(60))
             world.awaitKubelets()
         case .wholeSwitch: world.unplug(all, for: time, hasCarrier: Bool.random(using: &world.rng))
         case .overdueMaintenance: world.reboot(node, staysOffFor: .seconds(700))
@@ -96,6 +104,20 @@ extension Story {
             world.deliver(
                 isKilled ? .feature(.lostPodRoutes(isSick)) : .kubeProxyDelay(isLate: isSick), to: world.daemons[node])
             if isSick { world.pass(world.now.duration(to: end)) }
+        }
+    }
+
+    /// In half of the runs lbd reaches the API server through k3s, as the kubelet and kube-proxy do.
+    private func stopAgent(_ node: Int, for time: Duration, in world: inout World) {
+        let (machine, end) = (world.machines[node], world.now.advanced(by: time))
+        (machine.downSince, machine.kubeletStartsAt) = (world.now, end)
+        if Bool.random(using: &world.rng) { machine.apiProxyStartsAt = end }
+        for isStopped in [true, false] {
+            machine.hasPodNetwork = !isStopped
+            world.pass(.seconds(2))
+            world.putKubeProxyHealth(!isStopped, at: node)
+            world.deliver(.feature(.lostPodRoutes(isStopped)), to: world.daemons[node])
+            if isStopped { world.pass(world.now.duration(to: end)) }
         }
     }
 

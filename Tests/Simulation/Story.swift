@@ -28,6 +28,15 @@ enum Story: CaseIterable {
     case serverStaysOff
     /// A node shuts down and stays off for more than ten minutes.
     case overdueMaintenance
+    /// k3s is stopped on an agent. Its pods and kube-proxy's rules stay, and the pod network is lost.
+    case stoppedAgent
+    /// Only the kubelet of a worker is stopped.
+    case stoppedKubelet
+    /// After a power cut of the house, an app does not start.
+    case appStaysDead
+
+    /// The same, and the server returns late. Its alarm cannot name the app, so a second one does.
+    case appStaysDeadAfterLateServer
 
     /// All nodes lose their power, or their switch. That gives one message afterwards.
     case wholeHouse, wholeSwitch
@@ -47,6 +56,7 @@ enum Story: CaseIterable {
         switch self {
         case .wholeHouse, .wholeSwitch: [.resolved]
         case .drainAndReboot, .reboot, .slowNewApp, .unmonitoredApp: []
+        case .appStaysDeadAfterLateServer: [.down, .down, .resolved]
         default: [.down, .resolved]
         }
     }
@@ -64,6 +74,8 @@ enum Story: CaseIterable {
         let (phone, texts) = (world.oracle.phone, world.oracle.phone.map(\.notification.message))
         guard phone.map(\.notification.state) == expectedStates else { return "the phone got \(texts)" }
         if let long = texts.first(where: { $0.split(separator: " ").count > 40 }) { return "too long: \(long)" }
+        let isNamed = phone.contains { $0.notification.title == "App\(pod.service) is down" }
+        if [.appStaysDead, .appStaysDeadAfterLateServer].contains(self), !isNamed { return "no app in \(texts)" }
         for daemon in world.daemons {
             guard let status = world.status(of: daemon), status.incidents != nil || status.headline?.state != .up
             else { continue }
@@ -81,7 +93,11 @@ enum Story: CaseIterable {
         guard delivery.isClockSet else { return text.contains("clock") ? nil : "a wrong clock is not marked: \(text)" }
         let (trueStart, trueEnd) = (Oracle.epoch + start.seconds, Oracle.epoch + (ends.max() ?? .zero).seconds)
         let first = delivery.incidents.min { $0.start < $1.start }
-        if let first, first.startUnknown != true, abs(first.start - trueStart) > Self.toleranceSeconds {
+        if let first, first.startUnknown != true,
+            [first.start, first.causeStart ?? first.start].contains(where: {
+                abs($0 - trueStart) > Self.toleranceSeconds
+            })
+        {
             return "it began at \(start.seconds): \(text)"
         }
         guard let last = delivery.incidents.max(by: { $0.end ?? 0 < $1.end ?? 0 }), let end = last.end else {

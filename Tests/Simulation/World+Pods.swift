@@ -185,7 +185,8 @@ extension World {
         let isUp = controlPlane.map(hasAPIServer) ?? true
         for (index, machine) in machines.enumerated() {
             let daemon = daemons[index]
-            let reaches = isUp && controlPlane.map { connects(index, $0) } ?? daemon.isLinkUp
+            let isConnected = controlPlane.map { connects(index, $0) } ?? daemon.isLinkUp
+            let reaches = isUp && isConnected && machine.apiProxyStartsAt <= now
             if reaches != machine.reachesAPI {
                 machine.reachesAPI = reaches
                 if reaches, daemon.isAlive { dropConnection(of: daemon) }

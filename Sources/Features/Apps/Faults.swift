@@ -135,7 +135,8 @@ struct Faults {
         let hasAddress: Bool = service.outage.map { !$0.isDown && kind == .notAnnounced } ?? true
         let isLocal: Bool = kind == .notAnnounced && routing.services[key]?.isTrafficLocal == true
         if hasAddress || kind == .noEndpoints || isLocal, let fault = ofPods(of: key) {
-            if fault.state == .down || service.outage == nil { return fault }
+            if fault.state == .down { return doubt(aboutStaleNodesOf: fault) ?? fault }
+            if service.outage == nil { return fault }
         }
         if let outage = service.outage { return fault(of: key, outage) }
         // Such a node may not know that the pods have moved to it, and then does not announce.
@@ -155,6 +156,19 @@ struct Faults {
         return .doubt(
             .notAnnounced, cause: "it needs BGP, and no session of this node is up; another node may have one",
             advice: "Check the router's BGP configuration. lbd status on each node shows its sessions.")
+    }
+
+    /// A node that has lost the API server keeps its addresses and kube-proxy's rules, so its own pods may still serve.
+    private func doubt(aboutStaleNodesOf fault: Fault) -> Fault? {
+        let stale = Set<String>(fault.outage.nodes ?? []).intersection(staleNodes).filter {
+            conditions[$0] == .notReady
+        }
+        guard !stale.isEmpty else { return nil }
+        var doubt: Fault = .doubt(
+            .nodeDown, cause: "Kubernetes on \(stale.nodeListText) is not responding, but its pods may still run",
+            advice: fault.outage.advice)
+        doubt.outage.nodes = stale.sorted()
+        return doubt
     }
 
     /// The fault that `outage` of the Service `key` stands for.
@@ -198,6 +212,8 @@ struct Faults {
         let own: Fault? = configurationFault(in: rule, of: route)
         let isTraefik: Bool =
             route.kind == .ingressRoute || controller.flatMap { routing.services[$0.key] }?.isTraefik == true
+        // A controller on a node that may still serve does not know that the pods beside it are no longer listed.
+        if let nodes = own?.outage.nodes, behind?.state == .unknown, behind?.outage.nodes == nodes { return behind }
         return [own, behind].first { $0?.state == .down }
             ?? own ?? behind ?? doubt(about: rule, in: route, isTraefik: isTraefik)
     }

@@ -11,12 +11,15 @@ struct IncidentText {
         case controller(String)
         case other(String)
 
+        /// Whether lbd does not move it, and does not know that its data is on the node.
+        var isUpToKubernetes: Bool { self == .stays || self == .unknown }
+
         /// The words after "is down" or "are down".
         func words(isOne: Bool, node: String) -> String {
             let (its, it) = isOne ? ("its", "it") : ("their", "them")
             return switch self {
             case .localData: " until \(node) returns, because \(its) data is there"
-            case .stays: " until \(node) returns, because lbd cannot move \(it) safely"
+            case .stays: ", and lbd cannot move \(it) safely"
             case .noImage: ", because no other node gets \(its) image"
             case .evicted: " until Kubernetes has started \(it) on another node"
             case .starting: " until \(its) pods are ready"
@@ -36,8 +39,8 @@ struct IncidentText {
 
     /// The most names of an incident, the most details, and the most names in a sentence of a notification.
     private static let (nameLimit, detailLimit, briefLimit): (Int, Int, Int) = (200, 50, 3)
-    /// The most words of a cause and its cure in a notification.
-    private static let wordLimit: Int = 26
+    /// The most words of a cause and its cure in a notification, and of both with the incident's heading.
+    private static let (wordLimit, totalWordLimit): (Int, Int) = (26, 35)
 
     private let status: NodeStatus
     private let situation: Situation
@@ -60,14 +63,16 @@ struct IncidentText {
         (open.incident.advice, open.incident.command) = (cure?.advice, cure?.command)
         let isOfApps: Bool = open.cause == nil && open.incident.node == nil && !open.incident.isBoot
         let sentences: [String] = isOfApps ? ofApps(open, down: down) : ofNode(open, present: present, down: down)
-        open.incident.effects = (sentences + (isOfApps ? [] : remarks(on: open, present: present))).joined(
+        open.incident.effects = (sentences + (isOfApps ? [] : remarks(on: open, present: present, down: down))).joined(
             separator: " ")
         if !isOfApps { open.incident.details = Array(details(about: open, present: present).prefix(Self.detailLimit)) }
         // A notification has the first sentence, and the cure if there is room for it.
         let brief: [String] = isOfApps ? sentences : ofNode(open, present: present, down: down, limit: Self.briefLimit)
         let action: String = [cure?.advice, cure?.command].compactMap { $0 }.joined(separator: " ")
         let first: String = brief.first ?? ""
-        let fits: Bool = !action.isEmpty && "\(first) \(action)".split(separator: " ").count <= Self.wordLimit
+        let heading: String = open.incident.heading.map { $0.words + ($0.time == nil ? "" : "TIME") }.joined()
+        let limit: Int = min(Self.wordLimit, Self.totalWordLimit - heading.split(separator: " ").count)
+        let fits: Bool = !action.isEmpty && "\(first) \(action)".split(separator: " ").count <= limit
         open.incident.alarm.summary = "\(Self.cut(first)) \(fits ? action : "Run lbd doctor to see what to do.")"
     }
 
@@ -78,11 +83,13 @@ struct IncidentText {
         open.incident.title = title(of: open, down: [])
         open.incident.alarm.areAppsUp = open.affected.allSatisfy { apps[$0]?.app.state == .up }
         let outcomes: [String] = recoveries(open, besides: [], limit: Self.briefLimit)
+        let wasInDoubt: Bool =
+            open.progress.controlPlaneSeconds > 0 || open.cause == .notReady || open.cause == .noPodNetwork
         let none: String =
             open.cause == .cutOff
             ? "It could not see the apps meanwhile."
             : open.incident.isBoot
-                ? "" : open.progress.controlPlaneSeconds > 0 ? "No app was seen down." : "No app was down."
+                ? "" : wasInDoubt ? "No app was seen down." : "No app was down."
         open.incident.effects =
             ((hasNodeLeft ? ["It has left the cluster."] : []) + (outcomes.isEmpty ? [none] : outcomes))
             .joined(separator: " ")
@@ -171,12 +178,12 @@ struct IncidentText {
     }
 
     /// What only the status and the page have room for.
-    private func remarks(on open: OpenIncident, present: NodeCondition) -> [String] {
+    private func remarks(on open: OpenIncident, present: NodeCondition, down: [Inventory.Entry]) -> [String] {
         guard let node = open.incident.node, present.isDown, present != .cutOff else { return [] }
         var sentences: [String] = []
         if situation.controlPlane == [node], present == .unreachable {
             sentences.append("\(node) is the only control plane, so no pod is replaced.")
-        } else if present == .unreachable, status.rescheduling == nil, !open.incident.apps.isEmpty {
+        } else if present == .unreachable, down.contains(where: { prospect(of: $0, in: open).isUpToKubernetes }) {
             sentences.append(
                 "Kubernetes replaces a Deployment's pod after about six minutes, unless its volume is on \(node).")
         }

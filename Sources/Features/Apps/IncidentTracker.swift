@@ -142,6 +142,8 @@ struct IncidentTracker: Sendable {
             }
             var start: Int? = node.flatMap { failureTime(of: Availability.key(node: $0), at: now) }
             if present == .podsFailed || present == .noPodNetwork { start = start.map { $0 - Self.podProbeSeconds } }
+            // Kubernetes has waited for the kubelet for a time that lbd does not know.
+            if present == .notReady, open[id] == nil, situation.nodes[node ?? ""]?.isUnreachable == true { start = nil }
             if present == .noControlPlane { start = wasCurrent ? now - situation.staleSeconds : nil }
             each.recordCause(present.isFailure ? present : nil, since: start, at: now)
             let isYoung: Bool = !each.incident.isNotable

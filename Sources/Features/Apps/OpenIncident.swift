@@ -38,6 +38,8 @@ struct OpenIncident: Codable, Hashable, Sendable {
     static let settleSeconds: Int = 30
     /// A change that is seen after a longer time without evidence has happened at an unknown time.
     static let gapSeconds: Int = 10
+    /// How long Kubernetes may take to notice that a kubelet has stopped.
+    private static let kubeletGraceSeconds: Int = 60
 
     var incident: Incident
     /// The names of the apps that have been down with it.
@@ -109,7 +111,10 @@ struct OpenIncident: Codable, Hashable, Sendable {
 
     /// Records the present failure of its node or the control plane; nil if there is none.
     mutating func recordCause(_ present: NodeCondition?, since start: Int?, at now: Int) {
-        if let present, present != cause, !isSettling, let end = incident.causeEnd,
+        if let present, Set([present, cause]) == [.podsFailed, .notReady], incident.causeEnd == nil {
+            // It is one failure: pods are no longer probed once Kubernetes has noticed it.
+            incident.kind = present.rawValue
+        } else if let present, present != cause, !isSettling, let end = incident.causeEnd,
             now - end >= Self.controlPlaneSeconds
         {
             // The node is back, and stays in a lesser failure.
@@ -117,7 +122,8 @@ struct OpenIncident: Codable, Hashable, Sendable {
             if start != nil { recordFurtherFailure(about: nil, at: now) }
         } else if let present, present.isWorse(than: cause) {
             recordFailure(since: start, at: now)
-            let isLater: Bool = (start ?? now) - incident.start >= Incident.notableSeconds
+            let delaySeconds: Int = present == .notReady ? Self.kubeletGraceSeconds : Incident.notableSeconds
+            let isLater: Bool = (start ?? now) - incident.start >= delaySeconds
             if present != .noControlPlane { progress.hasFailed = true }
             (incident.kind, incident.causeStart) = (present.rawValue, isLater ? start ?? now : nil)
         }

@@ -69,6 +69,34 @@ import Testing
         #expect(home.track("node/b") == ["0 up", "10 down", "100 up"] && home.track("app/Traefik") == ["0 up"])
     }
 
+    /// A claim may be of NFS, and then Kubernetes starts the pod elsewhere.
+    @Test mutating func anAppWithAClaimIsNotSaidToWaitForItsNode() {
+        home.unplug("b")
+        home.facts.rescheduling = ["jellyfin", "immich", "pihole"].map { pod($0, .stays) }
+        #expect(
+            home.incidents(after: 10) == [
+                "b is unreachable since 10. Jellyfin, Photos and Pihole are down, and lbd cannot move them safely. "
+                    + "Kubernetes replaces a Deployment's pod after about six minutes, unless its volume is on b."
+            ])
+    }
+
+    @Test(arguments: [("b", NodeStatus.Health.unknown), ("a", .down)])
+    mutating func aNodeThatHasLostTheAPIServerMayStillServeItsOwnPods(controllerNode: String, state: NodeStatus.Health)
+    {
+        home.situation.nodes["b"]?.isUnreachable = true
+        home.situation.staleNodes = ["b"]
+        for name in ["jellyfin", "immich", "pihole"] { home.place(name, on: ["b"], areServing: false) }
+        home.place("traefik", on: [controllerNode], areServing: controllerNode == "a")
+        let apps = home.look().apps ?? []
+        #expect(apps.first { $0.name == "Pihole" }?.state == .unknown)
+        #expect(apps.first { $0.name == "Jellyfin" }?.state == state)
+    }
+
+    @Test mutating func theTimeAtWhichAKubeletHasStoppedIsNotKnown() {
+        home.situation.nodes["c"]?.isUnreachable = true
+        #expect(home.incidents().first?.hasPrefix("Kubernetes on c is not responding since 1 or earlier.") == true)
+    }
+
     @Test mutating func anAppThatDoesNotReturnWithItsNodeKeepsTheIncidentOpen() {
         home.unplug("b")
         home.look()
