@@ -213,7 +213,11 @@ struct Faults {
         let isTraefik: Bool =
             route.kind == .ingressRoute || controller.flatMap { routing.services[$0.key] }?.isTraefik == true
         // A controller on a node that may still serve does not know that the pods beside it are no longer listed.
-        if let nodes = own?.outage.nodes, behind?.state == .unknown, behind?.outage.nodes == nodes { return behind }
+        if let stale = own.flatMap(doubt(aboutStaleNodesOf:)), behind?.outage.nodes == stale.outage.nodes,
+            behind?.state == .unknown
+        {
+            return behind
+        }
         return [own, behind].first { $0?.state == .down }
             ?? own ?? behind ?? doubt(about: rule, in: route, isTraefik: isTraefik)
     }

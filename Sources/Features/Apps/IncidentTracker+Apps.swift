@@ -60,7 +60,7 @@ extension IncidentTracker {
         // An app that fails again at once is still in the same outage.
         let isRelapse: Bool = last != nil && streaks[key]?.lastSeconds ?? 0 < OpenIncident.settleSeconds
         let id: String =
-            causing ?? (isRelapse ? last : nil) ?? (isNew ? nil : openIncidentExplaining(fault, at: now))
+            causing ?? (isRelapse ? last : nil) ?? (isNew ? nil : openIncidentExplaining(fault, since: start, at: now))
             ?? ownIncident(of: entry, fault, isNew: isNew)
         var each: OpenIncident = open[id] ?? OpenIncident(id: id, at: now)
         if open[id] == nil {
@@ -71,10 +71,10 @@ extension IncidentTracker {
         }
         let wasSeenUp: Bool = causing == nil && streaks[key]?.lastSeconds ?? 0 > 0
         let isAfterAlarm: Bool = each.progress.controlPlaneSeconds >= OpenIncident.controlPlaneSeconds
-        if start != nil, !isRelapse {
+        if start != nil, !isRelapse, !each.isSettling {
             each.recordFurtherFailure(about: name, at: now)
         } else if wasSeenUp || isAfterAlarm, !each.affected.contains(name) {
-            // The alarm about the control plane could not name it. Its pods may only need time to start.
+            // The alarm could not say that it is down. Its pods may only need time to start.
             each.recordFurtherFailure(about: name, at: now + OpenIncident.controlPlaneSeconds)
         }
         each.add(app: name, since: start, at: now)
@@ -83,7 +83,7 @@ extension IncidentTracker {
     }
 
     /// The open incident that explains the failure of an app although its present `fault` does not name it.
-    private func openIncidentExplaining(_ fault: Fault, at now: Int) -> String? {
+    private func openIncidentExplaining(_ fault: Fault, since start: Int?, at now: Int) -> String? {
         if isBooting { return Incident.bootID }
         guard fault.isOfPods else { return nil }
         // Pods are found dead when the control plane is back. During maintenance they are evicted, or lose their
@@ -94,7 +94,11 @@ extension IncidentTracker {
         {
             return serverIncidentID
         }
-        return open.filter(\.value.isInMaintenance).keys.min()
+        // An app that was in doubt while its node did not report is found down when that is back.
+        let nodesBack = open.filter {
+            start == nil && $1.cause == .notReady && now - ($1.incident.causeEnd ?? 0) <= OpenIncident.gapSeconds
+        }
+        return nodesBack.keys.min() ?? open.filter(\.value.isInMaintenance).keys.min()
     }
 
     /// The id for an app that fails by itself. Apps that lose their addresses together share one, although each node
@@ -114,7 +118,7 @@ extension IncidentTracker {
         guard let before = open[old] else { return }
         let start: Int? = before.incident.startUnknown == true ? nil : before.incident.start
         let isNews: Bool = !before.incident.isNotable && start != nil && open[new]?.affected.contains(name) == false
-        if isNews, let start { open[new]?.recordFurtherFailure(about: name, at: start) }
+        if isNews, let start, open[new]?.isSettling == false { open[new]?.recordFurtherFailure(about: name, at: start) }
         open[new]?.add(app: name, since: start, at: now)
         open[old]?.progress.members.remove(name)
         open[old]?.affected.removeAll { $0 == name }

@@ -111,9 +111,9 @@ struct OpenIncident: Codable, Hashable, Sendable {
 
     /// Records the present failure of its node or the control plane; nil if there is none.
     mutating func recordCause(_ present: NodeCondition?, since start: Int?, at now: Int) {
-        if let present, Set([present, cause]) == [.podsFailed, .notReady], incident.causeEnd == nil {
+        if present == .notReady, cause == .podsFailed, incident.causeEnd == nil {
             // It is one failure: pods are no longer probed once Kubernetes has noticed it.
-            incident.kind = present.rawValue
+            incident.kind = NodeCondition.notReady.rawValue
         } else if let present, present != cause, !isSettling, let end = incident.causeEnd,
             now - end >= Self.controlPlaneSeconds
         {
@@ -150,7 +150,7 @@ struct OpenIncident: Codable, Hashable, Sendable {
     /// Records that an app, or with nil the node, has failed after it had been up. An alarm may have been sent
     /// without it.
     mutating func recordFurtherFailure(about app: String?, at now: Int) {
-        guard incident.isNotable, !isSettling else { return }
+        guard incident.isNotable else { return }
         let last: Int = incident.alarm.worsenedAt ?? 0
         // The alarm about the earlier ones is out by then.
         if now - last > 2 * Incident.notableSeconds + Self.controlPlaneSeconds { incident.alarm.newFailures = [] }

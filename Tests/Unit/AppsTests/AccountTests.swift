@@ -92,6 +92,12 @@ import Testing
         #expect(apps.first { $0.name == "Jellyfin" }?.state == state)
     }
 
+    @Test mutating func aControllerThatLosesSomeRequestsDoesNotHideADeadBackend() {
+        home.place("traefik", on: ["a", "b"])
+        home.unplug("b")
+        #expect(home.look().apps?.first { $0.name == "Jellyfin" }?.state == .down)
+    }
+
     @Test mutating func theTimeAtWhichAKubeletHasStoppedIsNotKnown() {
         home.situation.nodes["c"]?.isUnreachable = true
         #expect(home.incidents().first?.hasPrefix("Kubernetes on c is not responding since 1 or earlier.") == true)

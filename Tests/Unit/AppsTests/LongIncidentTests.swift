@@ -59,13 +59,25 @@ import Testing
         #expect(home.incidents(after: 120).first?.hasPrefix("The control plane on c is unavailable since 100.") == true)
     }
 
-    @Test mutating func anAppThatIsFoundDeadWhenTheServerReturnsIsNews() {
+    /// Kubernetes may list the pod as ready for a while.
+    @Test(arguments: [0, 10]) mutating func anAppThatIsFoundDeadWhenTheServerReturnsIsNews(afterSeconds: Int) {
         home.situation.isCurrent = false
         for seconds in [1, 300] { home.look(after: seconds) }
         home.situation.isCurrent = true
+        for _ in 0..<afterSeconds { home.look() }
         home.setReady("pihole", false)
         home.look()
         #expect(home.alarms.map(\.worsenedAt) == [home.moment.seconds + OpenIncident.controlPlaneSeconds])
+    }
+
+    @Test mutating func anAppThatWasInDoubtWithItsNodeJoinsThatIncident() {
+        (home.situation.nodes["b"]!.isUnreachable, home.situation.staleNodes) = (true, ["b"])
+        home.place("pihole", on: ["b"], areServing: false)
+        for seconds in [1, 60] { home.look(after: seconds) }
+        (home.situation.nodes["b"]!.isUnreachable, home.situation.staleNodes) = (false, [])
+        home.setReady("pihole", false)
+        #expect(home.look().incidents?.map(\.id) == ["node/b"])
+        #expect(home.look().incidents?.first?.apps == ["Pihole"])
     }
 
     @Test mutating func aRebootToRepairItsNodeIsNoNewsForTenMinutes() {
