@@ -187,7 +187,7 @@ let package = Package(
             resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")], swiftSettings: small),
         module(
             "ClusterSetup", in: "Tools",
-            dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "YAMLParser", "Config"],
+            dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "Model", "YAMLParser", "Config"],
             // Links to files in kubernetes/, so that a bare program can apply them.
             resources: [
                 .embedInCode("Enrollment/lbd.yaml"), .embedInCode("Enrollment/definitions.yaml"),

@@ -31,7 +31,7 @@
 #  configMap: config
 # The namespace of lbd's Leases. Must be the same on all nodes.
 #  leaseNamespace: lbd-system
-# Serve only the Services of this class. Example; by default lbd serves the Services without a class.
+# Serve only the Services of this class. Example; by default lbd serves lbd.io/lbd and Services without a class.
 #  loadBalancerClass: example.org/lbd
 
 # The pools file. It mirrors the cluster's pools. If the cluster has none, lbd reads the pools from this file.

@@ -20,7 +20,7 @@ extension AddressController {
     package var selectedInterfaces: Set<String> { config.chosenInterfaces }
 
     /// The number of Services that lbd serves.
-    package var serviceCount: Int { allocator.serviceCount }
+    package var serviceCount: Int { allocator.serviceCount - (allocator.serviceLB.serviceCount ?? 0) }
 
     /// All addresses that Services have or are about to get.
     package var assignedAddresses: [IPAddress] { Array(allocator.book.addresses) }

@@ -31,11 +31,12 @@ package struct AddressController: Sendable {
     // MARK: Changes in the cluster
 
     /// `service` with lbd's annotations restored, if a tool has removed them since the `old` version, or before this
-    /// daemon started.
-    package func serviceWithRestoredAnnotations(of service: Service, from old: Service?, _ state: ObservedState)
-        -> Service
-    {
-        var service = service.restoringOriginAnnotations(from: old)
+    /// daemon started, and with the status that ServiceLB has cleared.
+    package mutating func restoreOwnFields(
+        of service: Service, from old: Service?, _ state: ObservedState, at now: Instant
+    ) -> Service {
+        var service = allocator.restoringStatusClearedByServiceLB(service, from: old, at: now)
+            .restoringOriginAnnotations(from: old)
         let holders = state.lastKnown.leases.holders
         if !holders.isEmpty, service.isLoadBalancer, service.annotations[Service.leaseAnnotation] == nil {
             service.annotations[Service.leaseAnnotation] =
@@ -67,6 +68,7 @@ package struct AddressController: Sendable {
             // The election follows MetalLB's for a while after its last speaker.
             if checkAndRecordMetalLBSpeakers(at: turn.now) { turn.markEligibleNodesStale() }
         case .deleted(.lease, let key): allocator.handleLeaderOrHistoryLeaseDeleted(key, in: &turn)
+        case .upserted(.node), .deleted(.node, _): allocator.updateServiceLBState(from: cluster, in: &turn)
         case .upserted(.pod(let pod)): allocator.metalLB.trackPodIfRunning(pod)
         case .deleted(.pod, let key): allocator.metalLB.removePod(key)
         case .synced(.pod): allocator.metalLB.markSynced()

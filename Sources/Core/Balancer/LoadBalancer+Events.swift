@@ -110,7 +110,7 @@ extension LoadBalancer {
     /// Stores the version of a Service that the watch has delivered; nil if it was deleted.
     private mutating func storeAndPropagateService(_ key: ObjectKey, as delivered: Service?, in turn: inout Turn) {
         let (old, externalIPs) = (state.cluster.services[key], state.cluster.externalIPs)
-        let restored = delivered.map { allocation.serviceWithRestoredAnnotations(of: $0, from: old, state) }
+        let restored = delivered.map { allocation.restoreOwnFields(of: $0, from: old, state, at: turn.now) }
         guard restored.map({ state.cluster.storeServiceUnlessOlder($0) }) ?? (state.cluster.removeService(key) != nil)
         else { return }
         // The cached copy shares its storage with other Services.

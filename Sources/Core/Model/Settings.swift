@@ -36,7 +36,7 @@ public struct Settings: Hashable, Sendable {
     /// `kubernetes.leaseNamespace`.
     public var leaseNamespace: String
     /// `kubernetes.loadBalancerClass`: the spec.loadBalancerClass of the Services that lbd serves; nil for Services
-    /// without one.
+    /// without one, and those of the class `lbd.io/lbd`.
     public var loadBalancerClass: String?
     /// `allocate`.
     public var allocation: AllocationPolicy
@@ -92,10 +92,18 @@ public struct Settings: Hashable, Sendable {
         self.gossipSecret = gossipSecret
     }
 
-    /// Whether lbd serves `service`.
+    /// The class that selects lbd beside another load balancer, unless `loadBalancerClass` names one.
+    package static let ownClass: String = "lbd.io/lbd"
+
+    /// Whether lbd serves the Services of the class `name` if `loadBalancerClass` is `configured`.
+    package static func servesClass(_ name: String?, configured: String?) -> Bool {
+        name == configured || configured == nil && name == ownClass
+    }
+
+    /// Whether `service` is of a type and class that lbd serves.
     package func serves(_ service: Service) -> Bool {
         guard service.isLoadBalancer else { return false }
-        if service.loadBalancerClass == loadBalancerClass { return true }
+        if Self.servesClass(service.loadBalancerClass, configured: loadBalancerClass) { return true }
         // The leader has taken it over: see `Allocator.shouldTakeOverOtherClassService`.
         return mayServeForeignClass(of: service) && service.annotations[Service.poolAnnotation] != nil
     }

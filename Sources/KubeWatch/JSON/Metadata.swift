@@ -18,7 +18,7 @@ struct Metadata: Decodable {
     static let annotationPrefixes =
         [
             "metallb", "lbd", "kube-vip.io/loadbalancerIPs", "lbipam.cilium.io/", "io.cilium/lb-ipam-",
-            "purelb.io/addresses", Service.forwardAllAnnotation, WebRoute.classAnnotation,
+            "purelb.io/addresses", Service.forwardAllAnnotation, WebRoute.classAnnotation, K3sArguments.annotation,
         ] + Service.hostNameAnnotations
 
     private enum CodingKeys: String, CodingKey {

@@ -46,6 +46,7 @@ extension Node {
         taints = spec?.taints ?? []
         isNotReady = conditions.contains { $0.type == "Ready" && $0.status == "False" }
         isUnschedulable = spec?.unschedulable ?? false
+        k3sRole = metadata.annotations[K3sArguments.annotation].flatMap(K3sArguments.role)
     }
 
     /// The Nodes in the body of a list.

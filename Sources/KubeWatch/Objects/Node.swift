@@ -23,6 +23,13 @@ public struct Node: Hashable, Sendable {
     public var podNetworks: [Prefix]
     /// spec.taints.
     public var taints: [Taint] = []
+    /// How k3s was last started here; nil on a node without k3s.
+    package var k3sRole: K3sRole?
+
+    /// What a node is in k3s.
+    package enum K3sRole: Hashable, Sendable {
+        case agent, serverWithServiceLB, serverWithoutServiceLB
+    }
 
     /// A Node with these fields.
     public init(
@@ -37,5 +44,15 @@ public struct Node: Hashable, Sendable {
         self.internalAddresses = internalAddresses
         self.labels = labels
         self.podNetworks = podNetworks
+    }
+}
+
+extension Sequence<Node> {
+    /// The k3s servers that run ServiceLB, ascending. A dead server's Node keeps its old options, so it counts only if
+    /// no server is reachable.
+    package var serviceLBServers: [String] {
+        let servers: [Node] = filter { $0.k3sRole != nil && $0.k3sRole != .agent }
+        let counted: [Node] = servers.allSatisfy(\.isUnreachable) ? servers : servers.filter { !$0.isUnreachable }
+        return counted.filter { $0.k3sRole == .serverWithServiceLB }.map(\.metadata.key.name).sorted()
     }
 }

@@ -72,10 +72,11 @@ struct KeptFile {
 
     var mentionsPools: Bool { source.contains(Self.poolMarks + ["IPAddressPool"]) }
 
-    /// Its LoadBalancer Services without a class, with the fields that request addresses.
+    /// Its LoadBalancer Services that lbd serves by default, with the fields that request addresses.
     var services: [PlacedService] {
         documents.filter { $0.objectKind == "Service" }.compactMap { object in
-            guard let spec = object["spec"], spec["type"]?.string == "LoadBalancer", spec["loadBalancerClass"] == nil
+            guard let spec = object["spec"], spec["type"]?.string == "LoadBalancer",
+                Settings.servesClass(spec["loadBalancerClass"]?.string, configured: nil)
             else { return nil }
             let given: YAML.Node? = object["metadata"]?["annotations"]
             let annotations: [(String, String)] = (given?.keys ?? []).map { ($0, given?[$0]?.string ?? "") }

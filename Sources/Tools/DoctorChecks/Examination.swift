@@ -77,7 +77,9 @@ package final class Examination {
         // A node does not hear its own answers, so silence means something only if no daemon runs here.
         var orphans: [ScopedAddress] = []
         if case .absent = daemon {
-            orphans = Addresses.questions(for: layer2Addresses(of: visit.listed ?? [], in: source.pools), on: usable)
+            let hasServiceLB: Bool = visit.k3s?.enabledServers.isEmpty == false
+            let listed = (visit.listed ?? []).filter { !hasServiceLB || $0.loadBalancerClass != nil }
+            orphans = Addresses.questions(for: layer2Addresses(of: listed, in: source.pools), on: usable)
             inquiry.start(orphans, from: addresses.addressesByInterface)
         }
         try wait(until: begun.advanced(by: Self.limit)) { offers != nil && contacts.isDone && inquiry.isDone }
@@ -100,6 +102,9 @@ package final class Examination {
             unanswered: Set(unanswered.map(\.description)),
             lacksDHCPServer: leasing?.hasLeases == false && DHCPCheck.isSilent(offered, names: names))
         let role = K3s.role()
+        let serviceLB = ServiceLBCheck.Evidence(
+            role: role, nodeServices: nodeServices, cluster: visit.k3s,
+            configuredClass: configuration.kubernetes.loadBalancerClass)
         var kernel = KernelFacts.gather(usable, all: interfaces ?? [], pools: source.pools, hasCluster: hasCluster)
         kernel.isK3sWaiting = role != .none && visit.way.isAwaited
         let isStale = status?.isStale ?? false
@@ -125,7 +130,7 @@ package final class Examination {
                 + BGPCheck.findings(status?.peers ?? [])
                 + ClusterCheck.findings(visit.way, certificateSecondsLeft: visit.certificateSecondsLeft)
                 + PermissionCheck.findings(visit.verdicts, reason: visit.reason)
-                + ServiceLBCheck.findings(.init(role: role, nodeServices: nodeServices, cluster: visit.k3s))
+                + ServiceLBCheck.findings(serviceLB)
         return Diagnosis(
             node: configuration.node,
             findings: first + ofCluster
@@ -187,9 +192,11 @@ package final class Examination {
 
     /// The addresses of `services` that no pool announces by BGP, nor another class of load balancer in its own way.
     private func layer2Addresses(of services: [ServicesCheck.Listed], in pools: [Pool]) -> [IPAddress] {
-        services.filter { $0.loadBalancerClass == configuration.kubernetes.loadBalancerClass }
-            .flatMap(\.ingress).compactMap { IPAddress($0) }
-            .filter { address in !pools.contains { $0.announcementProtocol == .bgp && $0.contains(address) } }
+        services.filter {
+            Settings.servesClass($0.loadBalancerClass, configured: configuration.kubernetes.loadBalancerClass)
+        }
+        .flatMap(\.ingress).compactMap { IPAddress($0) }
+        .filter { address in !pools.contains { $0.announcementProtocol == .bgp && $0.contains(address) } }
     }
 
     /// The pool that needs a DHCP server, if there is one.

@@ -139,7 +139,9 @@ struct Enroll: Hashable {
         do throws(EnrollmentError) {
             let role = K3s.role()
             let cluster = try enrollment.cleanUpAfterServiceLB(role: role, node: configuration.node)
-            if let enabled = ServiceLBCheck.warning(role: role, cluster: cluster) { findings.append(enabled) }
+            let enabled = ServiceLBCheck.findingIfEnabled(
+                role: role, cluster: cluster, configuredClass: configuration.kubernetes.loadBalancerClass)
+            if let enabled, enabled.level != .fine { findings.append(enabled) }
         } catch {
             Console.error("warning: cannot check for k3s's ServiceLB: \(error)")
         }

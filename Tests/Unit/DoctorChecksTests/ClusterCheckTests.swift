@@ -123,7 +123,7 @@ import Testing
         }
         #expect(findings(.none, nil) == [.fine])
         #expect(findings(.server(.disabled(in: "config.yaml")), []) == [.fine])
-        #expect(findings(.server(.enabled(configuration: "config.yaml")), []) == [.warning])
+        #expect(findings(.server(.enabled(configuration: "config.yaml")), []) == [.hint])
         #expect(findings(.agent, []) == [.fine])
         #expect(findings(.agent, nil) == [.unknown])
         #expect(findings(.none, ["default/web"]) == [.error])

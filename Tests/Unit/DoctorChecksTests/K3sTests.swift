@@ -84,7 +84,7 @@ struct K3sTests {
 
     @Test func theAdviceIsTheOneCommandWhereThatHelps() throws {
         func warning(_ setting: K3s.Setting) throws -> Finding {
-            try #require(ServiceLBCheck.warning(role: .server(setting), cluster: nil))
+            try #require(ServiceLBCheck.findingIfEnabled(role: .server(setting), cluster: nil, configuredClass: nil))
         }
         let overridden = try warning(.overridden(in: Self.main, by: Self.dropIn + "traefik.yaml"))
         #expect(overridden.what.contains("`disable:` in \(Self.dropIn)traefik.yaml replaces the list in \(Self.main)"))
@@ -125,7 +125,27 @@ struct K3sTests {
         }
         let finalizers = JSONValue.array([.string(K3sCluster.finalizer)])
         let service: JSONValue = ["metadata": ["namespace": "default", "name": "web", "finalizers": finalizers]]
-        return K3sCluster(nodes: nodes, services: [service])
+        let list: JSONValue = ["kind": "NodeList", "metadata": ["resourceVersion": "1"], "items": .array(nodes)]
+        return K3sCluster(nodeList: list.bytes, services: [service])
+    }
+
+    @Test func theDoctorDescribesATrialBesideServiceLB() {
+        func found(_ arguments: String, _ role: K3s.Role, configured: String? = nil) -> [Finding] {
+            ServiceLBCheck.findings(
+                .init(
+                    role: role, nodeServices: ["kube-system/traefik"], cluster: cluster([arguments]),
+                    configuredClass: configured))
+        }
+        let enabled = K3s.Role.server(.enabled(configuration: Self.main))
+        for role in [K3s.Role.agent, enabled] {
+            let trial = found(#"["server"]"#, role)
+            #expect(trial.map(\.level) == [.hint] && trial[0].what.hasSuffix("loadBalancerClass lbd.io/lbd"))
+            #expect(trial[0].adviceLines.last == ServiceLB.disableCommand)
+        }
+        #expect(found(#"["server"]"#, .server(.overridden(in: Self.main, by: Self.main))).map(\.level) == [.warning])
+        #expect(found(#"["server"]"#, enabled, configured: "example.org/lbd").map(\.level) == [.fine])
+        // A server without a kubelet has no Node, so the daemon does not know of ServiceLB.
+        #expect(found(#"["agent"]"#, enabled).map(\.level) == [.error])
     }
 
     @Test func theDoctorNamesFinalizersThatNobodyWillRemove() {
@@ -137,7 +157,7 @@ struct K3sTests {
         let leftover = "\(K3sCluster.finalizer) on \"default/web\""
         #expect(found(cluster([off, agent])).contains(leftover))
         #expect(found(cluster([agent]), .server(.disabled(in: Self.main))).contains(leftover))
-        #expect(found(cluster([off, on])).hasPrefix("k3s on \"pi\" was started with ServiceLB enabled"))
+        #expect(found(cluster([off, on])).isEmpty)
         #expect(found(cluster([off], provider: "hcloud")).isEmpty)
         #expect(found(cluster([agent])).isEmpty && found(cluster([]), .none).isEmpty)
     }

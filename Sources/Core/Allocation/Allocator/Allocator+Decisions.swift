@@ -73,6 +73,7 @@ extension Allocator {
         let key = service.metadata.key
         assignments.clearWaitingState(of: key)
         guard !service.isBeingDeleted else { return }
+        guard !isLeftToServiceLB(service) else { return assignments.removeService(key) }
         guard settings.serves(service) || shouldTakeOverOtherClassService(service, at: turn.now) else {
             assignments.removeService(key)
             if let due = nextClassTakeoverCheckTime(of: service, at: turn.now) {
@@ -295,10 +296,10 @@ extension Allocator {
         if isSettled { assignments.failures[key] = nil }
         let isIncomplete = isSettled && !isWaiting && addresses.count < request.families.count
         if isIncomplete, tryAddSecondFamily(to: addresses, of: service, for: request, in: &turn) { return }
-        let needsAnnotations =
-            !settings.serves(service)
+        let needsRewrite =
+            !settings.serves(service) || serviceLB.isCleared(service.metadata)
             || isSettled && popOrScheduleAnnotationRepair(for: service, with: addresses, at: turn.now)
-        if hasLeftovers || needsAnnotations { stageStatusWrite(addresses + remnants, news: [], to: service) }
+        if hasLeftovers || needsRewrite { stageStatusWrite(addresses + remnants, news: [], to: service) }
     }
 
     /// Tries to add the optional second family to the `addresses` of `service`. Returns whether it gets such an address

@@ -10,6 +10,7 @@ struct Allocator {
     var leadership: Leadership
     /// MetalLB's controller allocates instead while it runs, if the settings allow that.
     var metalLB = MetalLBPods()
+    var serviceLB = ServiceLBState()
     var book = AddressBook()
     var conflictDetection = ConflictDetection()
     /// The interfaces whose networks hold addresses that are probed before they are assigned.
@@ -33,7 +34,7 @@ struct Allocator {
     var relistPause: Instant?
     /// Whether any pools have become active.
     private(set) var hasPools = false
-    /// The number of Services that lbd serves.
+    /// The number of Services whose type and class lbd serves.
     private(set) var serviceCount = 0
 
     init(_ settings: Settings, timing: LeaseTiming, mutations: Mutation) {
@@ -124,6 +125,7 @@ struct Allocator {
     /// Updates the number of Services that lbd serves when `service` replaces `old`.
     mutating func updateServedServiceCount(adding service: Service?, removing old: Service?) {
         serviceCount += (service.map(settings.serves) ?? false ? 1 : 0) - (old.map(settings.serves) ?? false ? 1 : 0)
+        serviceLB.serviceCount = nil
     }
 
     /// Frees the addresses of the deleted `service`, and drops its state.
@@ -136,6 +138,7 @@ struct Allocator {
         assignments.pending[key] = nil
         assignments.removeService(key)
         assignments.annotationRepairs.forget(key)
+        serviceLB.forget(key)
         unservedSince[key] = nil
         markFreedAndWakeWaitingServices(freed, in: &turn)
         dhcpLeases.scheduleUnusedLeaseCheck(at: turn.now)
@@ -206,6 +209,7 @@ struct Allocator {
 
     private mutating func setPools(_ pools: Pools) {
         hasPools = true
+        serviceLB.serviceCount = nil
         book.setPools(pools)
         conflictDetection.needsProbeSelection = true
         recomputeProbedInterfaces()
@@ -285,6 +289,7 @@ struct Allocator {
     mutating func runDueAllocationWork(for cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
         requestDueServiceAndLeaseLists(isReachable: cluster.isWatchLive(.service), through: &outbox, in: &turn)
         detectAndReportSlowWrite(among: outbox, in: &turn)
+        countServiceLBServices(of: cluster)
         if mayAssign, !cluster.isBetweenHistories {
             reconcileQueueAndStartSwaps(for: cluster, through: &outbox, in: &turn)
         }

@@ -31,7 +31,7 @@ extension AddressController {
         waitTime: (ObjectKey) -> Duration?, _ state: ObservedState, _ nodes: ClusterMembership, at now: Instant
     ) -> [AssignmentStatus] {
         let cases = state.cluster.services.keys.sorted().compactMap { key -> Case? in
-            guard let service = state.cluster.services[key], state.settings.serves(service) else { return nil }
+            guard let service = state.cluster.services[key], serves(service) else { return nil }
             return (service, allocator.assignmentState(of: service), try? service.parsedRequest(in: pools).get())
         }
         // Most Services have what they ask for, and there may be thousands. Only the others get a trial decision.
@@ -59,6 +59,10 @@ extension AddressController {
                 service: one.service, assigned: one.assignment.assigned, problem: problem, outage: outage,
                 warning: one.service.ignoredSettingWarnings(for: one.request).first)
         }
+    }
+
+    private func serves(_ service: Service) -> Bool {
+        allocator.settings.serves(service) && !allocator.isLeftToServiceLB(service)
     }
 
     /// Whether the Service has what it asks for, and has it alone.
@@ -157,7 +161,7 @@ extension AddressController {
     /// The Services of type LoadBalancer that lbd does not serve, ascending.
     package func ignoredServiceOverviews(waitTime: (ObjectKey) -> Duration?, _ state: ObservedState) -> [Overview.Other]
     {
-        state.cluster.services.values.filter { $0.isLoadBalancer && !state.settings.serves($0) }
+        state.cluster.services.values.filter { $0.isLoadBalancer && !serves($0) }
             .sorted { $0.metadata.key < $1.metadata.key }.map { service in
                 let key = service.metadata.key
                 return Overview.Other(
@@ -169,6 +173,9 @@ extension AddressController {
 
     /// Why lbd leaves `service` to another load balancer, and how to change that.
     private func reasonForIgnoring(_ service: Service, _ settings: Settings) -> String {
+        guard !allocator.isLeftToServiceLB(service) else {
+            return "k3s's ServiceLB is enabled, so lbd serves only the loadBalancerClass \(Settings.ownClass)"
+        }
         guard let other = service.loadBalancerClass else {
             let served = settings.loadBalancerClass ?? ""
             return "it has no loadBalancerClass, and lbd.yaml limits lbd to the class \(served)"
@@ -187,10 +194,17 @@ extension AddressController {
     private func outage(ofIgnored service: Service, waitTime: Duration?, _ settings: Settings) -> Overview.Outage? {
         guard service.ingress.isEmpty, !service.isBeingDeleted else { return nil }
         let key = service.metadata.key
+        let state: Overview.Outage.State = waitTime ?? Self.takeoverTime < Self.takeoverTime ? .pending : .down
+        guard !allocator.isLeftToServiceLB(service) else {
+            return .init(
+                .otherClass, state, cause: "it is left to k3s's ServiceLB, which has not given it an address",
+                advice: "ServiceLB needs the Service's ports to be free on a node. To have lbd serve it, recreate it "
+                    + "with loadBalancerClass \(Settings.ownClass), or disable ServiceLB.")
+        }
         let what = service.loadBalancerClass.map { "its loadBalancerClass is \($0)" } ?? "it has no loadBalancerClass"
         guard !settings.mayServeForeignClass(of: service) else {
             return .init(
-                .otherClass, waitTime ?? Self.takeoverTime < Self.takeoverTime ? .pending : .down,
+                .otherClass, state,
                 cause: "\(what), and neither that load balancer nor lbd has given it an address yet",
                 advice: Advice(
                     "lbd takes it over after 30 s. If it does not, see the Events:",

@@ -1,3 +1,5 @@
+import KubeWatch
+
 /// Finds the data directory of a distribution, which people move off the SD card with `--data-dir`.
 enum DataDirectory {
     /// Those of `program`, k3s or rke2: from the command line, the environment or the configuration files; then the

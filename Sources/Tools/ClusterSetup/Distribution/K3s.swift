@@ -1,3 +1,4 @@
+import KubeWatch
 import System
 
 /// Finds out which part of k3s is on this node, and whether its settings switch ServiceLB off. The settings are in
@@ -33,28 +34,22 @@ package enum K3s {
         return units.contains { role($0) == "agent" } ? .agent : .none
     }
 
-    /// Whether an option on a command line names ServiceLB.
-    static func isDisabled(inCommand words: [String]) -> Bool {
-        isListed(in: words.values(ofOption: "disable", "no-deploy"))
-    }
-
     private static func setting(of unit: ServiceUnit, root: String) -> Setting {
         // The command line adds to the files' list.
-        if isDisabled(inCommand: unit.command) { return .disabled(in: unit.path) }
+        if K3sArguments.disableServiceLB(unit.command) { return .disabled(in: unit.path) }
         let settings = K3sSettings(of: "k3s", startedBy: unit, root: root)
         if let problem = settings.problem { return .unknown(problem: problem) }
         let active = settings.activeEntries("disable")
-        if let entry = (active + settings.activeEntries("no-deploy")).first(where: { isListed(in: $0.values) }) {
+        if let entry = (active + settings.activeEntries("no-deploy")).first(where: {
+            K3sArguments.listsServiceLB($0.values)
+        }) {
             return .disabled(in: entry.file)
         }
-        guard let lost = settings.entries.last(where: { $0.key == "disable" && isListed(in: $0.values) }),
+        guard
+            let lost = settings.entries.last(where: { $0.key == "disable" && K3sArguments.listsServiceLB($0.values) }),
             let winner = active.first
         else { return .enabled(configuration: settings.path) }
         return .overridden(in: lost.file, by: winner.file)
-    }
-
-    private static func isListed(in lists: [String]) -> Bool {
-        lists.contains { $0.split(separator: ",").contains { $0.trimmed == "servicelb" } }
     }
 
     /// The k3s processes, for a k3s that systemd does not start.

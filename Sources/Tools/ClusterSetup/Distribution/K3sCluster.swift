@@ -7,7 +7,7 @@ package struct K3sCluster: Hashable {
 
     /// Whether any node runs k3s.
     private(set) var isK3s = false
-    /// The servers that were last started with ServiceLB enabled, by name.
+    /// The servers that run ServiceLB, by name.
     package private(set) var enabledServers: [String] = []
     /// The servers that were last started with it disabled.
     package private(set) var disabledServers: [String] = []
@@ -16,24 +16,17 @@ package struct K3sCluster: Hashable {
     /// The Services with the finalizer. ServiceLB never serves one that has a class, so those are left out.
     package private(set) var finalized: [ObjectKey] = []
 
-    package init(nodes: [JSONValue], services: [JSONValue]) {
-        for node in nodes {
+    /// `nodeList` is the API server's list of the Nodes.
+    package init(nodeList: [UInt8], services: [JSONValue]) {
+        for node in JSONValue(parsing: nodeList)?["items"]?.elements ?? [] {
             if let provider = node["spec"]?["providerID"]?.string?.split(separator: ":").first, provider != "k3s" {
                 otherProvider = String(provider)
             }
-            // At each start k3s notes its options here, with those from its files.
-            guard let name = node["metadata"]?["name"]?.string,
-                let text = node["metadata"]?["annotations"]?["k3s.io/node-args"]?.string,
-                let arguments = JSONValue(parsing: Array(text.utf8))?.elements.compactMap(\.string)
-            else { continue }
-            isK3s = true
-            guard arguments.first(where: { $0 == "server" || $0 == "agent" }) == "server" else { continue }
-            if K3s.isDisabled(inCommand: arguments) {
-                disabledServers.append(name)
-            } else {
-                enabledServers.append(name)
-            }
         }
+        let parsed: [Node] = Node.list(in: nodeList)
+        isK3s = parsed.contains { $0.k3sRole != nil }
+        enabledServers = parsed.serviceLBServers
+        disabledServers = parsed.filter { $0.k3sRole == .serverWithoutServiceLB }.map(\.metadata.key.name)
         for service in services where service["spec"]?["loadBalancerClass"] == nil {
             guard let metadata = service["metadata"], let namespace = metadata["namespace"]?.string,
                 let name = metadata["name"]?.string,

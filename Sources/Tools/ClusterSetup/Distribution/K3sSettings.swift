@@ -1,4 +1,5 @@
 internal import Glibc
+import KubeWatch
 import System
 import YAMLParser
 

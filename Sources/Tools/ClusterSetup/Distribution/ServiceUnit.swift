@@ -94,19 +94,6 @@ extension ServiceUnit {
     }
 }
 
-extension [String] {
-    /// The values that this command line gives the option with these `names`: `--name VALUE` or `--name=VALUE`, with
-    /// one or two hyphens.
-    func values(ofOption names: String...) -> [String] {
-        indices.filter { self[$0].hasPrefix("-") }.compactMap { index in
-            let parts = self[index].drop { $0 == "-" }.split(
-                separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            guard names.contains(String(parts[0])) else { return nil }
-            return parts.count > 1 ? String(parts[1]) : dropFirst(index + 1).first
-        }
-    }
-}
-
 extension Substring {
     /// Without white space at both ends.
     var trimmed: String {

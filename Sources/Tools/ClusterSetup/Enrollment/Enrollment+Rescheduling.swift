@@ -27,7 +27,7 @@ extension Enrollment {
     }
 
     private func removeTaints(attempt: Int = 1) throws(EnrollmentError) {
-        for node in Node.list(in: try send(.get, "/api/v1/nodes", to: "read the Nodes").body) where node.isTainted {
+        for node in try readNodes() where node.isTainted {
             let (call, name) = (node.patch(isTainted: false), "Node \(node.metadata.key)")
             do throws(EnrollmentError) {
                 _ = try send(call.method, call.path, body: call.body, to: "remove the taint of the \(name)")

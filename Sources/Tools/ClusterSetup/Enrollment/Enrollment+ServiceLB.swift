@@ -15,19 +15,19 @@ extension Enrollment {
     /// host, whose name is `node`.
     package func cleanUpAfterServiceLB(role: K3s.Role, node: String) throws(EnrollmentError) -> K3sCluster {
         let deadline = loop.now.advanced(by: Self.restartLimit)
-        var nodes = try objects(at: "/api/v1/nodes", "Nodes")
+        var nodes = try send(.get, "/api/v1/nodes", to: "read the Nodes").body
         var isTold = false
         while case .server(.disabled) = role, loop.now < deadline,
-            K3sCluster(nodes: nodes, services: []).enabledServers.contains(node)
+            K3sCluster(nodeList: nodes, services: []).enabledServers.contains(node)
         {
             if !isTold { printLine("waiting for k3s to restart without ServiceLB") }
             isTold = true
             usleep(4 * Self.pauseMicroseconds)
-            nodes = try objects(at: "/api/v1/nodes", "Nodes")
+            nodes = try send(.get, "/api/v1/nodes", to: "read the Nodes").body
         }
-        let cluster = K3sCluster(nodes: nodes, services: [])
+        let cluster = K3sCluster(nodeList: nodes, services: [])
         if cluster.isServiceLBGone(role: role) {
-            try removeFinalizers(K3sCluster(nodes: nodes, services: try services()))
+            try removeFinalizers(K3sCluster(nodeList: nodes, services: try services()))
         }
         return cluster
     }

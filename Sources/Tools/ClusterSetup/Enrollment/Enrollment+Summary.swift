@@ -2,6 +2,7 @@ import Config
 import FoundationEssentials
 internal import Glibc
 import KubeWatch
+import Model
 
 /// What a person at a terminal wants to know after `lbd enroll`.
 extension Enrollment {
@@ -29,9 +30,11 @@ extension Enrollment {
                 ? "there are no pools yet: sudo lbd enroll --dhcp gets addresses from your router; to choose "
                     + "your own, see man lbd-pools.yaml"
                 : "pools: \(pools.joined(separator: ", "))")
-        if try !printNextMigrationStep(programs, settings), !pools.isEmpty {
-            printLine("next: kubectl expose deployment NAME --type=LoadBalancer --port=80")
-        }
+        guard try !printNextMigrationStep(programs, settings), !pools.isEmpty else { return }
+        let hasServiceLB: Bool = try !readNodes().serviceLBServers.isEmpty
+        let name: String? = settings.loadBalancerClass ?? (hasServiceLB ? Settings.ownClass : nil)
+        let option: String = name.map { #" --overrides='{"spec":{"loadBalancerClass":"\#($0)"}}'"# } ?? ""
+        printLine("next: kubectl expose deployment NAME --type=LoadBalancer --port=80\(option)")
     }
 
     /// The cluster's nodes, when all have joined or the time is over.
@@ -47,12 +50,16 @@ extension Enrollment {
     }
 
     private func nodes(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> JoinedNodes {
-        let nodes = Node.list(in: try send(.get, "/api/v1/nodes", to: "read the Nodes").body)
+        let nodes = try readNodes()
         let path = "/apis/coordination.k8s.io/v1/namespaces/\(settings.leaseNamespace)/leases"
         let reply = try send(.get, path, to: "read the Leases")
         let now = Date(timeIntervalSince1970: Double(reply.dateSeconds ?? 0))
         let leases = JSONValue(parsing: reply.body)?["items"]?.elements ?? []
         return JoinedNodes(nodes: nodes, leases: leases, now: now)
+    }
+
+    func readNodes() throws(EnrollmentError) -> [Node] {
+        Node.list(in: try send(.get, "/api/v1/nodes", to: "read the Nodes").body)
     }
 
     private func poolNames(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> [String] {

@@ -2,7 +2,7 @@ import ClusterSetup
 import Model
 import YAMLParser
 
-/// Whether k3s's own load balancer, ServiceLB, serves the same Services, or has left its finalizer on them.
+/// Whether k3s's own load balancer, ServiceLB, runs beside lbd, or has left its finalizer on them.
 package enum ServiceLBCheck {
     /// The evidence about k3s.
     struct Evidence {
@@ -13,6 +13,17 @@ package enum ServiceLBCheck {
         var nodeServices: [String]?
         /// What the API server says; nil if it was not asked.
         var cluster: K3sCluster?
+        /// `kubernetes.loadBalancerClass`.
+        var configuredClass: String?
+
+        /// Whether lbd leaves the Services without a class to ServiceLB. The daemon goes by the Nodes.
+        var isTrial: Bool {
+            if let cluster { return !cluster.enabledServers.isEmpty }
+            return switch role {
+            case .server(.enabled), .server(.overridden): true
+            case .server(.disabled), .server(.unknown), .agent, .none: false
+            }
+        }
     }
 
     private static let defaultConfiguration = "/etc/rancher/k3s/config.yaml"
@@ -21,23 +32,39 @@ package enum ServiceLBCheck {
 
     static func findings(_ evidence: Evidence) -> [Finding] {
         let leftovers = leftovers(evidence)
-        if let services = evidence.nodeServices, !services.isEmpty {
+        if let services = evidence.nodeServices, !services.isEmpty, !evidence.isTrial {
             let what =
                 "the status of \(quotedList(services)) has node addresses, as k3s's ServiceLB writes them: lbd leaves "
                 + "such a Service alone" + (cause(evidence).map { "; \($0)" } ?? "")
             let (advice, command) = cure(evidence.role)
             return [.error(.serviceLB, what, advice: advice, command: command)] + leftovers
         }
-        if let warning = warning(role: evidence.role, cluster: evidence.cluster) { return [warning] }
+        let enabled = findingIfEnabled(
+            role: evidence.role, cluster: evidence.cluster, configuredClass: evidence.configuredClass)
+        if let enabled { return [enabled] }
         return leftovers.isEmpty ? [otherwise(evidence)] : leftovers
     }
 
-    /// The warning that ServiceLB is enabled, on this node or another; nil if nothing shows that.
-    package static func warning(role: K3s.Role, cluster: K3sCluster?) -> Finding? {
+    /// What it means that ServiceLB is enabled, on this node or another; nil if nothing shows that it is.
+    package static func findingIfEnabled(role: K3s.Role, cluster: K3sCluster?, configuredClass: String?) -> Finding? {
+        let evidence = Evidence(role: role, cluster: cluster)
+        guard let cause = cause(evidence) else { return nil }
         let (advice, command) = cure(role)
-        return cause(Evidence(role: role, cluster: cluster)).map {
-            .warning(.serviceLB, "\($0); it competes with lbd for every Service", advice: advice, command: command)
+        if let configuredClass {
+            return .fine(.serviceLB, "\(cause); lbd serves the Services with the loadBalancerClass \(configuredClass)")
         }
+        guard evidence.isTrial else {
+            let what: String = "\(cause), but no Node shows that, so lbd competes with it for every Service"
+            return .warning(.serviceLB, what, advice: advice, command: command)
+        }
+        let what: String =
+            "\(cause); it keeps its Services, and lbd serves those with the loadBalancerClass \(Settings.ownClass)"
+        // The owner has tried to disable it.
+        if case .server(.overridden) = role { return .warning(.serviceLB, what, advice: advice, command: command) }
+        return .hint(
+            .serviceLB, what,
+            advice: "To move all Services to lbd, \(advice.prefix(1).lowercased())\(advice.dropFirst())",
+            command: command)
     }
 
     private static func cause(_ evidence: Evidence) -> String? {
@@ -59,7 +86,7 @@ package enum ServiceLBCheck {
         case .server(.enabled(let file)) where !isBeforeDropIn(file):
             ("Add servicelb to `disable` in \(file) on every server and restart k3s. Then \(afterwards).", nil)
         default:
-            ("Disable it on every k3s server with this command. Then \(afterwards).", ServiceLB.disableCommand)
+            ("Disable ServiceLB on every k3s server with this command. Then \(afterwards).", ServiceLB.disableCommand)
         }
     }
 

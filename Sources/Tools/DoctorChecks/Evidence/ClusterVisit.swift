@@ -162,7 +162,7 @@ struct ClusterVisit {
             listed = ServiceList.read(services, slices: slices, nowSeconds: reply.dateSeconds ?? WallClock.now)
         }
         if loop.now < deadline, let nodes = try? exchange.send(.get, "/api/v1/nodes") {
-            k3s = K3sCluster(nodes: JSONValue(parsing: nodes.body)?["items"]?.elements ?? [], services: services)
+            k3s = K3sCluster(nodeList: nodes.body, services: services)
             tainted = Node.list(in: nodes.body).filter(\.isTainted).map(\.metadata.key.name)
         }
         ingresses = [:]
