@@ -56,6 +56,9 @@ enum Arguments: Hashable {
         Option(name: "print", code: 266),
         Option(name: "all", code: 267),
         Option(name: "report", code: 268),
+        Option(name: "pools", code: 269, argument: "FILE"),
+        Option(name: "dry-run", code: 270),
+        Option(name: "require-all-nodes", code: 271),
         Option(name: "help", code: Int32(UInt8(ascii: "h"))),
         Option(name: "version", code: Int32(UInt8(ascii: "V"))),
     ]
@@ -70,7 +73,7 @@ enum Arguments: Hashable {
             "enroll",
             [
                 "config", "kubeconfig", "server", "remove-metallb-webhook", "keep-metallb", "dhcp", "no-join",
-                "reschedule", "no-reschedule", "print",
+                "reschedule", "no-reschedule", "print", "pools", "json", "dry-run", "require-all-nodes",
             ]
         ),
         ("notify", ["config"]),
@@ -78,12 +81,15 @@ enum Arguments: Hashable {
     ]
 
     private static let conflicts =
-        [("reschedule", "no-reschedule"), ("json", "report")]
-        + ["server", "remove-metallb-webhook", "keep-metallb"].map { ("print", $0) }
+        [("reschedule", "no-reschedule"), ("json", "report"), ("dhcp", "pools")]
+        + ["server", "remove-metallb-webhook", "keep-metallb", "pools", "json", "dry-run", "require-all-nodes"].map {
+            ("print", $0)
+        }
 
-    /// getopt accepts any unique prefix. These were unique in 0.4.
+    /// getopt accepts any unique prefix. These were unique in an earlier release.
     private static let abbreviations = [
         "--r": "--remove", "--re": "--remove", "--n": "--no-join", "--no": "--no-join", "--no-": "--no-join",
+        "--d": "--dhcp", "--p": "--print",
     ]
 
     /// Parses `words`, the command line with the program's name in front.
@@ -146,7 +152,8 @@ enum Arguments: Hashable {
                     removesWebhook: given["remove-metallb-webhook"] != nil, keepsMetalLB: given["keep-metallb"] != nil,
                     usesDHCP: given["dhcp"] != nil, joins: given["no-join"] == nil,
                     reschedules: given["reschedule"] != nil ? true : given["no-reschedule"] != nil ? false : nil,
-                    prints: given["print"] != nil))
+                    prints: given["print"] != nil, pools: given["pools"], isJSON: given["json"] != nil,
+                    isDryRun: given["dry-run"] != nil, requiresAllNodes: given["require-all-nodes"] != nil))
         case ("notify", 1): return .notify(configuration: given["config"])
         case ("cleanup", 1): return .cleanup(configuration: given["config"])
         case ("mirror", 1): return .mirror

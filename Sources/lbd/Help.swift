@@ -21,7 +21,7 @@ enum Help {
 
         Options:
           -c, --config FILE    the settings file (default: /etc/lbd/lbd.yaml)
-          --json               print JSON (status and doctor)
+          --json               print JSON (status, doctor and enroll)
           -h, --help           show this help; `lbd help COMMAND` shows a command's options
           -V, --version        show the version
 
@@ -88,6 +88,10 @@ enum Help {
 
         Options:
           --dhcp               get Service addresses from your router, unless the cluster has pools
+          --pools FILE         check the pools in FILE, and put them into the cluster; - is standard input
+          --dry-run            say what would change, and change nothing
+          --json               print what was changed and which nodes have joined, and no token
+          --require-all-nodes  fail if a node has not joined
           --reschedule         let lbd evict an app's only pod from an unreachable node
           --no-reschedule      switch that off, and remove its rights and taints
           --print              only print the objects as YAML, without secrets, to keep in Git

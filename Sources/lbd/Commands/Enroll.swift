@@ -31,6 +31,14 @@ struct Enroll: Hashable {
     var reschedules: Bool?
     /// Whether to print the objects and leave the cluster alone.
     var prints = false
+    /// The file with the pools to put into the cluster.
+    var pools: String?
+    /// Whether standard output gets a report for programs.
+    var isJSON = false
+    /// Whether to say what would change, and change nothing.
+    var isDryRun = false
+    /// Whether it is a failure if a node has not joined.
+    var requiresAllNodes = false
 
     /// Returns the exit status.
     func run() -> Int32 {
@@ -42,55 +50,83 @@ struct Enroll: Hashable {
         }
         let places =
             kubeconfig.map { [$0] } ?? AdminKubeconfig.places { name in getenv(name).map { String(cString: $0) } }
-        let isSummary = !Destination.current.getsKubeconfig(
-            hasOtherPurpose: usesDHCP || reschedules != nil, isAskedFor: !joins || url != nil)
+        let hasOtherPurpose: Bool = usesDHCP || reschedules != nil || pools != nil || requiresAllNodes
+        let isSummary: Bool =
+            isJSON || isDryRun
+            || !Destination.current.getsKubeconfig(hasOtherPurpose: hasOtherPurpose, isAskedFor: !joins || url != nil)
         do throws(EnrollmentError) {
-            let configuration: Configuration
+            let (configuration, given): (Configuration, PoolsFile?)
             do { configuration = try Configuration.load(self.configuration) } catch { throw .file(error) }
+            do { given = try pools.map(PoolsFile.init) } catch { throw .file(error) }
             if prints { return try printObjects(for: try locate(configuration.kubernetes, by: places)) }
             let file = try AdminKubeconfig.first(of: places)
-            let enrollment = try Enrollment(kubeconfig: file, brief: isSummary) { Console.error($0) }
+            let enrollment = try Enrollment(kubeconfig: file, brief: isSummary, isDryRun: isDryRun) {
+                Console.error($0)
+            }
             enrollment.awaitServer()
             let settings = try enrollment.locate(configuration.kubernetes)
-            for name in [settings.namespace, settings.leaseNamespace] { try enrollment.awaitEnd(ofNamespace: name) }
-            let isNamespaceNew = try enrollment.lacksNamespace(settings)
-            try enrollment.apply(for: settings)
-            let programs = try enrollment.programs(settings)
-            try enrollment.define(for: programs)
-            try enrollment.handleOrphanedWebhook(isToBeRemoved: removesWebhook)
-            // MetalLB's removal takes its definitions along, and all resources with them.
-            let hasTheirs = try enrollment.foreignDefinition() != nil
-            if keepsMetalLB || hasTheirs || programs != nil {
-                try enrollment.saveResources(settings)
-            } else {
-                try enrollment.restoreResources(settings)
-            }
-            if isNamespaceNew { try enrollment.restorePools(settings, mirror: configuration.pools) }
-            if usesDHCP { try enrollment.createPool(settings, mirror: configuration.pools) }
-            try enrollment.permitPasswords(settings)
-            try enrollment.annotateSecret(withMetalLB: settings.unusualPlace)
-            try enrollment.permitJoining(joins)
-            try enrollment.permitRescheduling(reschedules)
-            let warnings = warnings(enrollment, configuration)
+            let programs = try apply(given, with: enrollment, settings, mirror: configuration.pools)
+            let findings = findings(enrollment, configuration)
+            enrollment.report.warnings += findings.filter(\.level.isWrong).map(\.what)
             // Last, where they are seen.
-            defer { warnings.forEach(warn) }
+            defer { findings.forEach(warn) }
             if isSummary {
                 // Switching rescheduling off is often urgent, and lets no node join.
-                try enrollment.summarize(settings, beside: programs, joins: joins, waits: reschedules != false)
-                return ExitStatus.done
+                let waits: Bool = requiresAllNodes || joins && reschedules != false
+                try enrollment.summarize(settings, beside: programs, joins: joins, waits: waits)
+            } else {
+                guard Console.print(document: try enrollment.kubeconfig(server: url, for: settings).text) else {
+                    return Console.fail("cannot write the kubeconfig to standard output")
+                }
+                try enrollment.printNextMigrationStep(programs, settings)
+                if requiresAllNodes { try enrollment.countJoinedNodes(settings, waits: true) }
             }
-            let text = try enrollment.kubeconfig(server: url, for: settings).text
-            guard Console.print(document: text) else {
-                return Console.fail("cannot write the kubeconfig to standard output")
-            }
-            try enrollment.printNextMigrationStep(programs, settings)
-            return ExitStatus.done
+            return finish(with: enrollment.report)
         } catch {
             for (index, line) in Self.lines(of: error).enumerated() {
                 Console.error(index == 0 ? "lbd: \(line)" : line)
             }
             return ExitStatus.failed
         }
+    }
+
+    /// Makes the changes in the cluster. Returns MetalLB's programs, if they run.
+    private func apply(
+        _ given: PoolsFile?, with enrollment: Enrollment, _ settings: Configuration.Kubernetes, mirror: String
+    ) throws(EnrollmentError) -> MetalLBPrograms? {
+        for name in [settings.namespace, settings.leaseNamespace] { try enrollment.awaitEnd(ofNamespace: name) }
+        let isNamespaceNew = try enrollment.lacksNamespace(settings)
+        try enrollment.apply(for: settings)
+        let programs = try enrollment.programs(settings)
+        try enrollment.define(for: programs)
+        try enrollment.handleOrphanedWebhook(isToBeRemoved: removesWebhook)
+        // MetalLB's removal takes its definitions along, and all resources with them.
+        let hasTheirs = try enrollment.foreignDefinition() != nil
+        if keepsMetalLB || hasTheirs || programs != nil {
+            try enrollment.saveResources(settings)
+        } else {
+            try enrollment.restoreResources(settings)
+        }
+        if let given {
+            try enrollment.applyPools(given, settings)
+        } else if isNamespaceNew {
+            try enrollment.restorePools(settings, mirror: mirror)
+        }
+        if usesDHCP { try enrollment.createPool(settings, mirror: mirror) }
+        try enrollment.permitPasswords(settings)
+        try enrollment.annotateSecret(withMetalLB: settings.unusualPlace)
+        try enrollment.permitJoining(joins)
+        try enrollment.permitRescheduling(reschedules)
+        return programs
+    }
+
+    /// Prints the `report` if that was asked for. Returns the exit status.
+    private func finish(with report: EnrollmentReport) -> Int32 {
+        if isJSON, !Console.print(document: report.json) { return Console.fail("cannot write to standard output") }
+        guard requiresAllNodes, !report.missingNodes.isEmpty else { return ExitStatus.done }
+        return Console.fail(
+            "lbd has not joined on \(report.missingNodes.joined(separator: ", ")): "
+                + "check that the node is on, and run systemctl status lbd there")
     }
 
     /// For `--print`: the `settings` with the namespace and the Secret that MetalLB has. They come from an earlier
@@ -132,7 +168,7 @@ struct Enroll: Hashable {
     }
 
     /// What `lbd doctor` would warn of on this node. lbd is enrolled by now, so a failure here is only a warning.
-    private func warnings(_ enrollment: Enrollment, _ configuration: Configuration) -> [Finding] {
+    private func findings(_ enrollment: Enrollment, _ configuration: Configuration) -> [Finding] {
         var findings = ((try? Examination(configuration).firewall()) ?? []).filter {
             $0.level == .hint || $0.level.isWrong
         }
@@ -143,7 +179,7 @@ struct Enroll: Hashable {
                 role: role, cluster: cluster, configuredClass: configuration.kubernetes.loadBalancerClass)
             if let enabled, enabled.level != .fine { findings.append(enabled) }
         } catch {
-            Console.error("warning: cannot check for k3s's ServiceLB: \(error)")
+            enrollment.warn("cannot check for k3s's ServiceLB: \(error)")
         }
         return findings
     }

@@ -38,6 +38,11 @@ import Testing
         (["enroll", "--reschedule", "--print"], .enroll(Enroll(reschedules: true, prints: true))),
         (["enroll", "--no-reschedule"], .enroll(Enroll(reschedules: false))),
         (["enroll", "--no", "--re"], .enroll(Enroll(removesWebhook: true, joins: false))),
+        (["enroll", "--d", "--p"], .enroll(Enroll(usesDHCP: true, prints: true))),
+        (
+            ["enroll", "--pools", "-", "--json", "--dry-run", "--require-all-nodes"],
+            .enroll(Enroll(pools: "-", isJSON: true, isDryRun: true, requiresAllNodes: true))
+        ),
         (["enroll", "--no-join"], .enroll(Enroll(joins: false))),
         (["mirror"], .mirror),
         (["join"], .join),
@@ -92,7 +97,9 @@ import Testing
         (["run", "-c"], "the option --config needs a FILE"),
         (["enroll", "--server"], "the option --server needs a URL"),
         (["enroll", "gooseberry"], "enroll takes no \"gooseberry\""),
-        (["enroll", "--json"], "enroll takes no option --json"),
+        (["enroll", "--all"], "enroll takes no option --all"),
+        (["enroll", "--dhcp", "--pools", "-"], "--dhcp and --pools exclude each other"),
+        (["enroll", "--print", "--json"], "--print and --json exclude each other"),
         (["run", "--kubeconfig", "/k"], "run takes no option --kubeconfig"),
     ])
     func refused(words: [String], message: String) {

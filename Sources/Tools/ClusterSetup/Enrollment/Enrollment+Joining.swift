@@ -17,12 +17,15 @@ extension Enrollment {
     /// Records in the Secret where MetalLB is, for the nodes that fetch their kubeconfig. An earlier `lbd enroll`,
     /// which does not know the note, leaves it in place.
     package func annotateSecret(withMetalLB place: Credentials.MetalLBPlace?) throws(EnrollmentError) {
-        let secret = try send(.get, AccountSecret.path, to: "read the Secret \(AccountSecret.key)")
-        guard AccountSecret(secret.body)?.metalLB != place else { return }
+        let name: String = "Secret \(AccountSecret.key)"
+        guard let secret = try read(name, at: AccountSecret.path), AccountSecret(secret)?.metalLB != place else {
+            return
+        }
         let text = place?.annotation
         let change: JSONValue = ["metadata": ["annotations": [AccountSecret.metalLBAnnotation: JSONValue(text)]]]
         let body = Request.Body(contentType: "application/merge-patch+json", bytes: change.bytes)
-        _ = try send(.patch, AccountSecret.path, body: body, to: "write the Secret \(AccountSecret.key)")
+        _ = try send(.patch, AccountSecret.path, body: body, to: "write the \(name)")
+        record(.updated, of: name)
     }
 }
 

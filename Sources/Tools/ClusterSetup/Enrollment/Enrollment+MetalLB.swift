@@ -17,8 +17,8 @@ extension Enrollment {
         if pools.isEmpty, controllers.isEmpty { namespace = try savedNamespace(settings) }
         guard let namespace else {
             if !pools.isEmpty {
-                printLine(
-                    "warning: there are IPAddressPools in several namespaces, \(pools.sorted().joined(separator: ", ")): "
+                warn(
+                    "there are IPAddressPools in several namespaces, \(pools.sorted().joined(separator: ", ")): "
                         + "lbd uses those in \(settings.namespace); to use others, "
                         + "set `kubernetes.namespace` in lbd.yaml")
             }
@@ -87,8 +87,8 @@ extension Enrollment {
         _ programs: MetalLBPrograms, _ settings: Configuration.Kubernetes
     ) throws(EnrollmentError) {
         if let theirs = programs.loadBalancerClass, theirs != settings.loadBalancerClass {
-            printLine(
-                "warning: MetalLB serves the Services of the class \(theirs) here; to have lbd serve them, set "
+            warn(
+                "MetalLB serves the Services of the class \(theirs) here; to have lbd serve them, set "
                     + "`kubernetes.loadBalancerClass` to \(theirs) in lbd.yaml on each node")
         }
         guard programs.ignoresExclusion else { return }
@@ -96,8 +96,8 @@ extension Enrollment {
         let excluded = try objects(at: "/api/v1/nodes", "Nodes").filter { $0["metadata"]?["labels"]?[label] != nil }
         guard !excluded.isEmpty else { return }
         let names = excluded.compactMap { $0["metadata"]?["name"]?.string }.joined(separator: " ")
-        printLine(
-            "warning: MetalLB also announces from nodes that a label excludes from load balancers; to let lbd do so: "
+        warn(
+            "MetalLB also announces from nodes that a label excludes from load balancers; to let lbd do so: "
                 + "kubectl label node \(names) \(label)-")
     }
 

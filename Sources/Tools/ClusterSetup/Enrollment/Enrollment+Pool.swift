@@ -1,5 +1,6 @@
 import Config
 import KubeWatch
+import Model
 import System
 import YAMLParser
 
@@ -20,13 +21,21 @@ extension Enrollment {
         let (lacksConfigMap, lacksResources) = (try readConfigMap(settings) == nil, try lacksResources(settings))
         if lacksConfigMap, lacksResources {
             try apply(Self.configMap(Self.leasedPool, settings))
-            printLine("Services of type LoadBalancer get their addresses from this network's DHCP server")
+            printResult("Services of type LoadBalancer get their addresses from this network's DHCP server")
         } else if lacksConfigMap, case (let text?, _?) = Self.mirrored(at: path) {
             try apply(Self.configMap(text, settings))
-            printLine("restored the ConfigMap \(settings.configMapName) from \(path)")
+            printResult("restored the ConfigMap \(settings.configMapName) from \(path)")
         } else {
             printLine("the cluster already has pools, so --dhcp changes nothing")
         }
+    }
+
+    /// Puts the pools of `file` into the ConfigMap.
+    package func applyPools(_ file: PoolsFile, _ settings: Configuration.Kubernetes) throws(EnrollmentError) {
+        try apply(Self.configMap(file.text, settings))
+        guard try !lacksResources(settings), !file.pools.pools.allSatisfy(\.isLeased) else { return }
+        warn(
+            "the cluster has IPAddressPools, so lbd ignores the ranges of --pools: edit or delete them with kubectl")
     }
 
     /// Whether the namespace of the pools does not exist.
@@ -41,7 +50,7 @@ extension Enrollment {
         // The resources first: the daemons refuse a ConfigMap that lacks their addresses.
         if let resources { try restore(resources, settings) }
         if let text { try apply(Self.configMap(text, settings)) }
-        if text != nil || resources != nil { printLine("restored the pools from \(path)") }
+        if text != nil || resources != nil { printResult("restored the pools from \(path)") }
     }
 
     private static func mirrored(at path: String) -> (configMap: String?, resources: String?) {

@@ -13,17 +13,17 @@ extension Enrollment {
             // The policy comes first and goes last, so that the rights never exist without it.
             for document in documents.reversed() { try delete(document) }
             try removeTaints()
-            return printLine("rescheduling is off: lbd may neither taint nodes nor evict pods")
+            return printResult("rescheduling is off: lbd may neither taint nodes nor evict pods")
         }
         if wish == nil, let binding = documents.last, try read(binding.name, at: binding.path) == nil { return }
         let hasPolicies = try send(.get, Self.policies, to: "list the admission policies", mayLack: true).status != 404
         for document in documents where hasPolicies || !document.name.hasPrefix("ValidatingAdmissionPolicy") {
             try apply(document)
         }
-        printLine("rescheduling is on: lbd evicts lone pods from unreachable nodes; --no-reschedule switches it off")
+        printResult("rescheduling is on: lbd evicts lone pods from unreachable nodes; --no-reschedule switches it off")
         guard !hasPolicies else { return }
-        printLine(
-            "warning: lbd's token can now change any Node; to narrow that, upgrade to Kubernetes 1.30 and enroll again")
+        warn(
+            "lbd's token can now change any Node; to narrow that, upgrade to Kubernetes 1.30 and enroll again")
     }
 
     private func removeTaints(attempt: Int = 1) throws(EnrollmentError) {
@@ -35,7 +35,7 @@ extension Enrollment {
                 guard case .refused = error, attempt < Self.attemptLimit else { throw error }
                 return try removeTaints(attempt: attempt + 1)
             }
-            printLine("\(name): removed the taint \(Taint.unreachable.key)")
+            record(.updated, of: name, message: "\(name): removed the taint \(Taint.unreachable.key)")
         }
     }
 }

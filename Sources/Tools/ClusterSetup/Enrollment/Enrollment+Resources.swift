@@ -38,7 +38,7 @@ extension Enrollment {
 
             """
         try apply(text)
-        printLine(
+        printResult(
             "saved \(resources.count) of MetalLB's custom resources: if they get deleted, `lbd enroll` restores them"
         )
     }
@@ -49,6 +49,7 @@ extension Enrollment {
         guard let text = try savedText(settings) else { return }
         try restore(text, settings)
         _ = try send(.delete, path(settings), to: "delete the ConfigMap \(Self.name)", mayLack: true)
+        record(.deleted, of: "ConfigMap \(settings.leaseNamespace)/\(Self.name)")
     }
 
     /// Creates each resource in `text` that is missing.

@@ -17,7 +17,7 @@ extension Enrollment {
         let deadline = loop.now.advanced(by: Self.restartLimit)
         var nodes = try send(.get, "/api/v1/nodes", to: "read the Nodes").body
         var isTold = false
-        while case .server(.disabled) = role, loop.now < deadline,
+        while case .server(.disabled) = role, !report.isDryRun, loop.now < deadline,
             K3sCluster(nodeList: nodes, services: []).enabledServers.contains(node)
         {
             if !isTold { printLine("waiting for k3s to restart without ServiceLB") }
@@ -65,14 +65,15 @@ extension Enrollment {
                     .patch, "/api/v1/namespaces/\(key.namespace)/services/\(key.name)", body: body,
                     to: "remove ServiceLB's finalizer from the Service \(key)", mayLack: true)
                 freed.append(key)
+                record(.updated, of: "Service \(key)")
             } catch {
                 // An admission webhook may refuse one Service and accept the others.
                 if case .unreachable = error { throw error }
-                printLine("warning: \(error)")
+                warn("\(error)")
             }
         }
         guard !freed.isEmpty else { return }
-        printLine("removed ServiceLB's leftover finalizer from \(names(freed)): it would make `kubectl delete` hang")
+        printResult("removed ServiceLB's leftover finalizer from \(names(freed)): it would make `kubectl delete` hang")
     }
 
     private func otherCloudController(_ cluster: K3sCluster) throws(EnrollmentError) -> String? {

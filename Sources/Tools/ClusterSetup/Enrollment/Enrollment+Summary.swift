@@ -15,16 +15,23 @@ extension Enrollment {
     package func summarize(
         _ settings: Configuration.Kubernetes, beside programs: MetalLBPrograms?, joins: Bool, waits: Bool
     ) throws(EnrollmentError) {
+        guard !report.isDryRun else {
+            (report.nodes, report.pools) = (try nodes(settings), try poolNames(settings))
+            return printLine(
+                "dry run: \(report.changes.isEmpty ? "there is nothing to change" : "nothing was changed")")
+        }
         try token()
         printLine("lbd's service account and RBAC rules are in place")
+        let nodes: JoinedNodes = try countJoinedNodes(settings, waits: waits)
         if joins {
-            printLine(try (waits ? awaitNodes(settings) : nodes(settings)).text)
+            printLine(nodes.text)
         } else {
             printLine(
                 "the nodes will not join automatically: run sudo lbd enroll --no-join > kubeconfig, and install it on "
                     + "each node as /etc/lbd/kubeconfig, owned by root:lbd, with mode 0640")
         }
         let pools = try poolNames(settings)
+        report.pools = pools
         printLine(
             pools.isEmpty
                 ? "there are no pools yet: sudo lbd enroll --dhcp gets addresses from your router; to choose "
@@ -37,15 +44,19 @@ extension Enrollment {
         printLine("next: kubectl expose deployment NAME --type=LoadBalancer --port=80\(option)")
     }
 
-    /// The cluster's nodes, when all have joined or the time is over.
-    private func awaitNodes(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> JoinedNodes {
-        let deadline = loop.now.advanced(by: Self.joiningLimit)
+    /// The cluster's nodes: now or, if it `waits`, when all have joined or the time is over.
+    @discardableResult
+    package func countJoinedNodes(
+        _ settings: Configuration.Kubernetes, waits: Bool
+    ) throws(EnrollmentError) -> JoinedNodes {
+        let deadline = loop.now.advanced(by: waits ? Self.joiningLimit : .zero)
         var nodes = try nodes(settings)
-        if !nodes.missing.isEmpty { printLine("waiting for the nodes to join") }
+        if waits, !nodes.missing.isEmpty { printLine("waiting for the nodes to join") }
         while !nodes.missing.isEmpty, loop.now < deadline {
             usleep(4 * Self.pauseMicroseconds)
             nodes = try self.nodes(settings)
         }
+        report.nodes = nodes
         return nodes
     }
 

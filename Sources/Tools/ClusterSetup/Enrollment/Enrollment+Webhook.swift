@@ -16,12 +16,12 @@ extension Enrollment {
             return
         }
         guard isToBeRemoved else {
-            return printLine(
-                "warning: MetalLB's controller is gone, and its webhook rejects every change to an IPAddressPool: "
+            return warn(
+                "MetalLB's controller is gone, and its webhook rejects every change to an IPAddressPool: "
                     + "remove it with `lbd enroll --remove-metallb-webhook`")
         }
         _ = try send(.delete, Self.path, to: "delete the \(name)", mayLack: true)
-        printLine("\(name): removed, because MetalLB's controller is gone")
+        record(.deleted, of: name, message: "\(name): removed, because MetalLB's controller is gone")
     }
 
     /// Whether a Pod stands behind `service`.

@@ -24,15 +24,20 @@ package struct Enrollment {
     private let exchange: Exchange
     private let isBrief: Bool
     let printLine: (String) -> Void
+    /// What has been changed and found so far.
+    package let report: EnrollmentReport
 
-    /// Uses the admin's kubeconfig `file`; `tell` gets lines for the user about what is done. If these are to be
-    /// `brief`, only a changed object gets one. `limit` is the longest wait for an answer, if not the usual one.
+    /// Uses the admin's kubeconfig `file`; `printLine` gets lines for the user about what is done. If these are to be
+    /// `brief`, only a changed object gets one. `limit` is the longest wait for an answer, if not the usual one. If it
+    /// `isDryRun`, the server checks each write and stores none.
     package init(
-        kubeconfig file: String, brief isBrief: Bool, limit: Duration? = nil, printLine: @escaping (String) -> Void
+        kubeconfig file: String, brief isBrief: Bool, isDryRun: Bool = false, limit: Duration? = nil,
+        printLine: @escaping (String) -> Void
     ) throws(EnrollmentError) {
         self.file = file
         self.isBrief = isBrief
         self.printLine = printLine
+        report = EnrollmentReport(isDryRun: isDryRun)
         do { admin = try Kubeconfig.load(file) } catch { throw .file(error) }
         do { loop = try Loop() } catch { throw .system(error) }
         do { exchange = try Exchange(loop: loop, credentials: admin, limit: limit) } catch {
@@ -64,16 +69,36 @@ package struct Enrollment {
 
     func apply(_ document: Manifest.Document) throws(EnrollmentError) {
         let old: Reply = try send(.get, document.path, to: "read the \(document.name)", mayLack: true)
+        // The server cannot check an object whose namespace or definition it lacks.
+        if report.isDryRun, old.status == 404 { return record(.created, of: document.name) }
         // Server-side apply: the server reads the YAML, and keeps the fields that are not in it.
         let new: Reply = try send(
             .patch, document.path + "?fieldManager=lbd&force=true",
             body: Request.Body(contentType: "application/apply-patch+yaml", bytes: document.bytes),
             to: "apply the \(document.name)")
-        if new.status != 201, Self.content(of: old) != Self.content(of: new) {
-            printLine("\(document.name): updated")
+        if new.status == 201 {
+            record(.created, of: document.name, message: isBrief ? nil : "\(document.name): created")
+        } else if Self.content(of: old) != Self.content(of: new) {
+            record(.updated, of: document.name, message: "\(document.name): updated")
         } else if !isBrief {
-            printLine("\(document.name): \(new.status == 201 ? "created" : "up to date")")
+            printLine("\(document.name): up to date")
         }
+    }
+
+    /// Records a change of `object`, and prints the `message`. A dry run lists each change instead.
+    func record(_ action: EnrollmentReport.Action, of object: String, message: String? = nil) {
+        report.record(action, of: object)
+        if report.isDryRun { printLine("\(object): would be \(action.rawValue)") }
+        if let message { printResult(message) }
+    }
+
+    /// Prints a line that is true only if the changes were made.
+    func printResult(_ line: String) { if !report.isDryRun { printLine(line) } }
+
+    /// Prints a warning, and records it.
+    package func warn(_ text: String) {
+        report.warnings.append(text)
+        printLine("warning: \(text)")
     }
 
     /// An object without what the server changes by itself. Applying a Namespace renews its version each time.
@@ -89,7 +114,7 @@ package struct Enrollment {
 
     func delete(_ document: Manifest.Document) throws(EnrollmentError) {
         let reply = try send(.delete, document.path, to: "delete the \(document.name)", mayLack: true)
-        if reply.status != 404 { printLine("\(document.name): deleted") }
+        if reply.status != 404 { record(.deleted, of: document.name, message: "\(document.name): deleted") }
     }
 
     /// Makes the definitions of MetalLB's custom resources that the cluster lacks, so that manifests with them can be
@@ -149,6 +174,7 @@ package struct Enrollment {
 
     /// Waits until the server serves the custom resources: it needs a moment after their definitions were made.
     func awaitDefinitions(_ settings: Configuration.Kubernetes) throws(EnrollmentError) {
+        guard !report.isDryRun else { return }
         let deadline = loop.now.advanced(by: Self.definitionLimit)
         for path in Kind.custom.compactMap({ CustomResource.path(of: $0, in: settings.namespace) }) {
             while loop.now < deadline, try send(.get, path, to: "read \(path)", mayLack: true).status == 404 {
@@ -171,7 +197,7 @@ package struct Enrollment {
         case (nil, _): printLine("the nodes' kubeconfig works: the API server is \(server)")
         case (let problem?, nil): throw .notAtAddress(server: server, reason: problem)
         case (let problem?, _):
-            printLine("warning: the nodes' kubeconfig does not work from here, at \(server): \(problem)")
+            warn("the nodes' kubeconfig does not work from here, at \(server): \(problem)")
         }
         return kubeconfig
     }
@@ -231,7 +257,8 @@ package struct Enrollment {
         _ method: Request.Method, _ path: String, body: Request.Body? = nil, to action: String, mayLack: Bool = false
     ) throws(EnrollmentError) -> Reply {
         let reply: Reply
-        do { reply = try exchange.send(method, path, body: body) } catch {
+        let option: String = report.isDryRun && method != .get ? (path.contains("?") ? "&" : "?") + "dryRun=All" : ""
+        do { reply = try exchange.send(method, path + option, body: body) } catch {
             throw .unreachable(server: admin.server, error)
         }
         switch reply.status {

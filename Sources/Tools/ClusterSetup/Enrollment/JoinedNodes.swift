@@ -2,7 +2,7 @@ import FoundationEssentials
 import KubeWatch
 
 /// On which of the cluster's nodes lbd runs and has access.
-struct JoinedNodes: Hashable {
+package struct JoinedNodes: Hashable {
     /// How old a Lease may be: its duration, and some time for a server that is slow.
     private static let limitSeconds = 60.0
 

@@ -1,0 +1,39 @@
+import KubeWatch
+
+/// What a run of `lbd enroll` has changed and found, for `--json`.
+package final class EnrollmentReport {
+    /// What was done to an object.
+    enum Action: String {
+        case created = "created", updated = "updated", deleted = "deleted"
+    }
+
+    /// Whether the changes were left out.
+    package let isDryRun: Bool
+    /// The warnings, without their prefix.
+    package var warnings: [String] = []
+    private(set) var changes: [(object: String, action: Action)] = []
+    var nodes: JoinedNodes?
+    var pools: [String] = []
+
+    init(isDryRun: Bool) { self.isDryRun = isDryRun }
+
+    /// The Nodes on which lbd has not joined, ascending.
+    package var missingNodes: [String] { nodes.map { ($0.missing + $0.unreachable).sorted() } ?? [] }
+
+    /// Records a change. An object is listed once, although several steps may write it.
+    func record(_ action: Action, of object: String) {
+        if !changes.contains(where: { $0.object == object }) { changes.append((object, action)) }
+    }
+
+    /// One JSON object.
+    package var json: String {
+        func list(_ texts: [String]) -> JSONValue { .array(texts.map(JSONValue.string)) }
+        let object: JSONValue = [
+            "changed": .boolean(!changes.isEmpty), "dryRun": .boolean(isDryRun),
+            "changes": .array(changes.map { ["object": .string($0.object), "action": .string($0.action.rawValue)] }),
+            "joinedNodes": list(nodes?.joined ?? []), "missingNodes": list(missingNodes), "pools": list(pools),
+            "warnings": list(warnings),
+        ]
+        return String(decoding: object.bytes, as: UTF8.self)
+    }
+}
