@@ -69,6 +69,7 @@ def test_a_trial_leaves_the_other_apps_alone_and_outlasts_servicelb(tmp_path: Pa
             assert [each["level"] for each in doctor(cluster) if each["level"] != "fine"] == ["hint"], doctor(cluster)
             status = cluster.nodes[NODES[0]].status()
             assert [each["name"] for each in status["others"]] == ["traefik"] and not status.get("incidents")
+            assert "trial.local" in json.dumps(status) and "traefik.local" not in json.dumps(status)
             said = control.enroll("--json", "--kubeconfig", str(control.kubeconfig_for("admin")))
             assert json.loads(said.stdout)["warnings"] == [] and '"loadBalancerClass":"lbd.io/lbd"' in said.stderr
 
@@ -80,4 +81,7 @@ def test_a_trial_leaves_the_other_apps_alone_and_outlasts_servicelb(tmp_path: Pa
         with ServiceLB(control, cluster.lan) as servicelb:
             wait_for_pods(old, [proxy])
             wait_for_pods(trial, [app, spare])
-            assert servicelb.writes.count("traefik") == 1 and control.ingress("trial") == [address]
+            writes = servicelb.writes.count("traefik")
+            time.sleep(3)
+            assert servicelb.writes.count("traefik") == writes and control.ingress("trial") == [address]
+            assert "ForeignStatus" not in [each["reason"] for each in control.events("default")]

@@ -1,7 +1,8 @@
 """A stand-in for k3s's ServiceLB, which writes statuses as the source of k3s 1.36 does.
 
-A Service without a class gets the nodes' addresses and a finalizer. The status of a Service with a class is cleared at
-the start, and whenever one of its EndpointSlices changes. It needs no pods: kube-proxy forwards those addresses.
+A Service without a class gets a finalizer, an empty status until its pods are ready, and then the nodes' addresses.
+The status of a Service with a class is cleared at the start, and whenever one of its EndpointSlices changes.
+It needs no pods: kube-proxy forwards those addresses.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from .lan import Lan
 from .scope import Scope, in_background
 
 FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
+_POD_START_SECONDS = 1
 
 
 class ServiceLB(Scope):
@@ -27,8 +29,9 @@ class ServiceLB(Scope):
     def __init__(self, control: KubeControlPlane, lan: Lan) -> None:
         self._control, self._lan = control, lan
         self._ended, self._lock = threading.Event(), threading.Lock()
+        self._ready: set[str] = set()
         self.writes: list[str] = []
-        """The name of the Service of each status that it has written."""
+        """The name of the Service of each status that it has corrected."""
 
     def _begin(self) -> None:
         self._start_k3s("server")
@@ -69,6 +72,10 @@ class ServiceLB(Scope):
         finalizers = [] if "deletionTimestamp" in metadata else [FINALIZER]
         if metadata.get("finalizers", []) != finalizers:
             self._control.api("PATCH", path, {"metadata": {"finalizers": finalizers}})
+        if metadata["uid"] not in self._ready:
+            self._ready.add(metadata["uid"])
+            self._control.api("PATCH", f"{path}/status", {"status": {"loadBalancer": {"ingress": None}}})
+            self._ended.wait(_POD_START_SECONDS)
         self._update_status(metadata["namespace"], metadata["name"])
 
     def _slice_changed(self, endpoints: dict[str, Any]) -> None:
@@ -78,7 +85,7 @@ class ServiceLB(Scope):
     def _update_status(self, namespace: str, name: str) -> None:
         path = f"/api/v1/namespaces/{namespace}/services/{name}"
         service = self._control.api("GET", path)
-        wanted = [] if "loadBalancerClass" in service["spec"] else [host.address for host in self._lan.nodes.values()]
+        wanted = [host.address for host in self._lan.nodes.values() if service["metadata"]["uid"] in self._ready]
         found = [each["ip"] for each in service["status"]["loadBalancer"].get("ingress", [])]
         if service["spec"]["type"] == "LoadBalancer" and found != wanted:
             status = {"loadBalancer": {"ingress": [{"ip": address} for address in wanted] or None}}

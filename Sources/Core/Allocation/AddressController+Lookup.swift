@@ -20,7 +20,10 @@ extension AddressController {
     package var selectedInterfaces: Set<String> { config.chosenInterfaces }
 
     /// The number of Services that lbd serves.
-    package var serviceCount: Int { allocator.serviceCount - (allocator.serviceLB.serviceCount ?? 0) }
+    package var serviceCount: Int { allocator.serviceCount - servicesLeftToServiceLB.count }
+
+    /// The Services whose type and class lbd would serve, if k3s's ServiceLB did not.
+    package var servicesLeftToServiceLB: Set<ObjectKey> { allocator.serviceLB.services }
 
     /// All addresses that Services have or are about to get.
     package var assignedAddresses: [IPAddress] { Array(allocator.book.addresses) }

@@ -68,7 +68,7 @@ package struct AddressController: Sendable {
             // The election follows MetalLB's for a while after its last speaker.
             if checkAndRecordMetalLBSpeakers(at: turn.now) { turn.markEligibleNodesStale() }
         case .deleted(.lease, let key): allocator.handleLeaderOrHistoryLeaseDeleted(key, in: &turn)
-        case .upserted(.node), .deleted(.node, _): allocator.updateServiceLBState(from: cluster, in: &turn)
+        case .upserted(.node), .deleted(.node, _): allocator.updateServiceLBState(from: cluster)
         case .upserted(.pod(let pod)): allocator.metalLB.trackPodIfRunning(pod)
         case .deleted(.pod, let key): allocator.metalLB.removePod(key)
         case .synced(.pod): allocator.metalLB.markSynced()

@@ -107,11 +107,8 @@ struct Enroll: Hashable {
         } else {
             try enrollment.restoreResources(settings)
         }
-        if let given {
-            try enrollment.applyPools(given, settings)
-        } else if isNamespaceNew {
-            try enrollment.restorePools(settings, mirror: mirror)
-        }
+        if isNamespaceNew { try enrollment.restorePools(settings, mirror: mirror) }
+        if let given { try enrollment.applyPools(given, settings) }
         if usesDHCP { try enrollment.createPool(settings, mirror: mirror) }
         try enrollment.permitPasswords(settings)
         try enrollment.annotateSecret(withMetalLB: settings.unusualPlace)

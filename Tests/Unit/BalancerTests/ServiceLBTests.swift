@@ -62,9 +62,16 @@ import Wire
         start(.serverWithServiceLB, in: &rig)
         rig.pass(.seconds(60))
         #expect(rig.address(of: "a") == "192.168.1.240" && rig.releases.isEmpty)
+        // Its pods are not ready yet.
+        rig.change("a") { $0.ingress = [] }
+        #expect(rig.address(of: "a") == "192.168.1.240" && rig.releases.isEmpty)
         rig.change("a") { $0.ingress = [.ip(Self.node)] }
         rig.pass(.seconds(60))
         #expect(rig.address(of: "a") == Self.node)
+        // lbd's annotation is still there.
+        rig.change("a") { $0.ingress = [] }
+        rig.pass(.seconds(60))
+        #expect(rig.address(of: "a") == nil && !rig.events.contains { $0.reason == "ForeignStatus" })
     }
 
     @Test func aDeadServerWithOldOptionsDoesNotCount() {
@@ -87,6 +94,15 @@ import Wire
         }
         #expect(rig.releases.isEmpty && rig.events.isEmpty)
         #expect(rig.writes { if case .serviceStatus = $0 { true } else { false } }.count == 20)
+    }
+
+    @Test(arguments: ["192.168.1.241", "typo"]) func aServiceThatWaitsForAnotherAddressKeepsItsOwn(wanted: String) {
+        var rig = trial()
+        rig.put(Self.classed("other"))
+        rig.change("web") { $0.loadBalancerIP = wanted }
+        rig.change("web") { $0.ingress = [] }
+        rig.pass(.seconds(10))
+        #expect(rig.address(of: "web") == "192.168.1.240" && rig.releases.isEmpty)
     }
 
     @Test(.slow) func aStatusThatIsClearedAfterEachWriteCausesNoWriteLoop() {

@@ -157,7 +157,8 @@ struct K3sTests {
         let leftover = "\(K3sCluster.finalizer) on \"default/web\""
         #expect(found(cluster([off, agent])).contains(leftover))
         #expect(found(cluster([agent]), .server(.disabled(in: Self.main))).contains(leftover))
-        #expect(found(cluster([off, on])).isEmpty)
+        #expect(found(cluster([off, on])).hasPrefix("k3s on \"pi\" still runs with ServiceLB"))
+        #expect(found(cluster([on]), .server(.disabled(in: Self.main))).contains("still runs with ServiceLB"))
         #expect(found(cluster([off], provider: "hcloud")).isEmpty)
         #expect(found(cluster([agent])).isEmpty && found(cluster([]), .none).isEmpty)
     }

@@ -281,6 +281,9 @@ extension Allocator {
             return stageReassignmentAfterConflict(
                 service, from: address, of: addresses, because: .duplicate(address, of: firstAssignee), in: &turn)
         }
+        if serviceLB.isCleared(service.metadata), assignments.pending[key] == nil {
+            return stageStatusWrite(service.ingressAddresses, news: [], to: service)
+        }
         guard case .success(let request) = service.parsedRequest(in: pools) else {
             return reportInvalidRequest(of: service, in: &turn)
         }
@@ -296,10 +299,10 @@ extension Allocator {
         if isSettled { assignments.failures[key] = nil }
         let isIncomplete = isSettled && !isWaiting && addresses.count < request.families.count
         if isIncomplete, tryAddSecondFamily(to: addresses, of: service, for: request, in: &turn) { return }
-        let needsRewrite =
-            !settings.serves(service) || serviceLB.isCleared(service.metadata)
+        let needsAnnotations =
+            !settings.serves(service)
             || isSettled && popOrScheduleAnnotationRepair(for: service, with: addresses, at: turn.now)
-        if hasLeftovers || needsRewrite { stageStatusWrite(addresses + remnants, news: [], to: service) }
+        if hasLeftovers || needsAnnotations { stageStatusWrite(addresses + remnants, news: [], to: service) }
     }
 
     /// Tries to add the optional second family to the `addresses` of `service`. Returns whether it gets such an address

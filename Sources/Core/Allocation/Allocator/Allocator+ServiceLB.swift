@@ -3,8 +3,8 @@ import Wire
 
 /// What lbd knows of k3s's ServiceLB.
 ///
-/// ServiceLB serves the Services without a class. It also clears the status of those with a class, whenever their
-/// endpoints change and when k3s starts.
+/// ServiceLB serves the Services without a class. It also clears the status of each Service for which it has no ready
+/// pod, also of one with a class, whenever the endpoints change and when k3s starts.
 struct ServiceLBState {
     /// How often the status of one Service is restored within `window`. Older versions of k3s clear it again after
     /// each write, and that is left to `StatusDisputes`.
@@ -13,8 +13,10 @@ struct ServiceLBState {
 
     /// Whether a server runs it.
     var isEnabled: Bool = false
-    /// How many Services are left to it; nil if they have to be counted again.
-    var serviceCount: Int?
+    /// The Services that are left to it, as of the last turn.
+    var services: Set<ObjectKey> = []
+    /// Whether those may have changed.
+    var isStale: Bool = false
     private var clearings: [ObjectKey: (version: String, count: Int, since: Instant)] = [:]
 
     /// Records that the status is cleared in this version of a Service. Returns whether to restore it.
@@ -41,37 +43,38 @@ extension Allocator {
     func isLeftToServiceLB(_ service: Service) -> Bool {
         guard serviceLB.isEnabled, service.loadBalancerClass == nil, settings.serves(service) else { return false }
         return switch assignmentState(of: service) {
-        case .vacant: service.annotations[Service.poolAnnotation] == nil
+        case .vacant: !assignments.swaps.includes(service.metadata.key)
         case .foreign: true
         case .holds: false
         }
     }
 
     /// Checks whether the Nodes show ServiceLB, and reconciles all Services if that has changed.
-    mutating func updateServiceLBState(from cluster: Cluster, in turn: inout Turn) {
+    mutating func updateServiceLBState(from cluster: Cluster) {
         let isEnabled: Bool = !cluster.nodes.values.serviceLBServers.isEmpty
         guard isEnabled != serviceLB.isEnabled else { return }
-        (serviceLB.isEnabled, serviceLB.serviceCount) = (isEnabled, nil)
-        turn.changes.insert(.services)
+        (serviceLB.isEnabled, serviceLB.isStale) = (isEnabled, true)
         if isLeader { enqueueAllServices(of: cluster) }
     }
 
-    /// Counts the Services that are left to ServiceLB, if that may have changed.
-    mutating func countServiceLBServices(of cluster: Cluster) {
-        guard serviceLB.serviceCount == nil else { return }
-        serviceLB.serviceCount = serviceLB.isEnabled ? cluster.services.values.count(where: isLeftToServiceLB) : 0
+    /// Lists the Services that are left to ServiceLB, if they may have changed.
+    mutating func listServiceLBServices(of cluster: Cluster, in turn: inout Turn) {
+        guard serviceLB.isStale else { return }
+        let found: [Service] = serviceLB.isEnabled ? cluster.services.values.filter(isLeftToServiceLB) : []
+        let keys = Set<ObjectKey>(found.map(\.metadata.key))
+        if keys != serviceLB.services { turn.changes.insert(.services) }
+        (serviceLB.services, serviceLB.isStale) = (keys, false)
     }
 
     /// `service` with the status of its `old` version, if ServiceLB has cleared that. So every node goes on announcing
     /// the address until the leader has written it again.
     mutating func restoringStatusClearedByServiceLB(_ service: Service, from old: Service?, at now: Instant) -> Service
     {
-        // When lbd clears a status itself, it removes the annotation, or the Service has asked for another address.
-        guard serviceLB.isEnabled, service.ingress.isEmpty, service.loadBalancerClass != nil, settings.serves(service),
+        // When lbd clears a status itself it removes the annotation, except in a swap, whose next write is imminent.
+        guard serviceLB.isEnabled, service.ingress.isEmpty, settings.serves(service),
             let old, old.metadata.uid == service.metadata.uid, !service.metadata.isOlder(than: old.metadata),
-            service.annotations[Service.poolAnnotation] != nil,
-            case .success(let request) = service.parsedRequest(in: pools),
-            request.isSatisfied(by: assignmentState(of: old).assigned.current, in: pools),
+            service.annotations[Service.poolAnnotation] != nil, !assignmentState(of: old).addresses.isEmpty,
+            assignments.pending[service.metadata.key]?.addresses.isEmpty != true,
             serviceLB.recordClearing(service.metadata, at: now)
         else { return service }
         var restored: Service = service

@@ -125,7 +125,7 @@ struct Allocator {
     /// Updates the number of Services that lbd serves when `service` replaces `old`.
     mutating func updateServedServiceCount(adding service: Service?, removing old: Service?) {
         serviceCount += (service.map(settings.serves) ?? false ? 1 : 0) - (old.map(settings.serves) ?? false ? 1 : 0)
-        serviceLB.serviceCount = nil
+        serviceLB.isStale = true
     }
 
     /// Frees the addresses of the deleted `service`, and drops its state.
@@ -209,7 +209,7 @@ struct Allocator {
 
     private mutating func setPools(_ pools: Pools) {
         hasPools = true
-        serviceLB.serviceCount = nil
+        serviceLB.isStale = true
         book.setPools(pools)
         conflictDetection.needsProbeSelection = true
         recomputeProbedInterfaces()
@@ -289,7 +289,7 @@ struct Allocator {
     mutating func runDueAllocationWork(for cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
         requestDueServiceAndLeaseLists(isReachable: cluster.isWatchLive(.service), through: &outbox, in: &turn)
         detectAndReportSlowWrite(among: outbox, in: &turn)
-        countServiceLBServices(of: cluster)
+        listServiceLBServices(of: cluster, in: &turn)
         if mayAssign, !cluster.isBetweenHistories {
             reconcileQueueAndStartSwaps(for: cluster, through: &outbox, in: &turn)
         }

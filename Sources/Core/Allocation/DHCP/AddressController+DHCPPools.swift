@@ -27,6 +27,8 @@ extension AddressController {
         var held: [String: Set<IPAddress>] = [:]
         for service in state.cluster.services.values where state.settings.serves(service) || !service.isLoadBalancer {
             guard !requesters.contains(service.metadata.key) else { continue }
+            // ServiceLB leaves lbd's annotations on a Service that it takes over.
+            if allocator.serviceLB.isEnabled, allocator.hasNodeAddressInStatus(service) { continue }
             for address in service.ingressAddresses where address.family == .ipv4 {
                 if let pool = dhcpPoolName(of: address, leasedTo: service, among: names) {
                     held[pool, default: []].insert(address)

@@ -60,8 +60,8 @@ extension Allocator {
         var hasChanged = queueDHCPRequestsForPortForwards()
         let forwarded = Set(forwardedPorts.all.compactMap { dhcpLeases.holder(of: $0.address) ?? $0.lease })
         let (settings, pools, former) = (settings, pools, Set(dhcpLeases.former.keys))
-        let users: [ObjectKey] = serviceLB.isEnabled ? dhcpLeases.entries.values.flatMap(\.services) : []
-        let left = Set<ObjectKey>(users.filter { cluster.services[$0].map(isLeftToServiceLB) == true })
+        listServiceLBServices(of: cluster, in: &turn)
+        let left: Set<ObjectKey> = serviceLB.services
         let hasReleased = dhcpLeases.releaseUnusedLeasesIfDue(keeping: forwarded, in: &turn) { key, entry in
             guard let service = cluster.services[key], settings.serves(service), !service.isBeingDeleted,
                 !left.contains(key)

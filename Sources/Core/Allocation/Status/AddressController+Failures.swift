@@ -198,8 +198,8 @@ extension AddressController {
         guard !allocator.isLeftToServiceLB(service) else {
             return .init(
                 .otherClass, state, cause: "it is left to k3s's ServiceLB, which has not given it an address",
-                advice: "ServiceLB needs the Service's ports to be free on a node. To have lbd serve it, recreate it "
-                    + "with loadBalancerClass \(Settings.ownClass), or disable ServiceLB.")
+                advice: "Check that its pods are ready, and that its ports are free on a node. To have lbd serve it, "
+                    + "recreate it with loadBalancerClass \(Settings.ownClass), or disable ServiceLB.")
         }
         let what = service.loadBalancerClass.map { "its loadBalancerClass is \($0)" } ?? "it has no loadBalancerClass"
         guard !settings.mayServeForeignClass(of: service) else {
@@ -210,7 +210,8 @@ extension AddressController {
                     "lbd takes it over after 30 s. If it does not, see the Events:",
                     key.kubectlServiceCommand("describe")))
         }
-        let own = settings.loadBalancerClass.map { "with loadBalancerClass \($0)" } ?? "without a loadBalancerClass"
+        let ownClass: String? = settings.loadBalancerClass ?? (allocator.serviceLB.isEnabled ? Settings.ownClass : nil)
+        let own = ownClass.map { "with loadBalancerClass \($0)" } ?? "without a loadBalancerClass"
         let setting = service.loadBalancerClass.map { "set kubernetes.loadBalancerClass to \($0) in" }
         return .init(
             .otherClass, cause: "\(what), so lbd ignores it, and no other load balancer has given it an address",

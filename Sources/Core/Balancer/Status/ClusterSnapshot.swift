@@ -34,7 +34,8 @@ final class ClusterSnapshot: ClusterView {
     var leader: String? { parts.allocation.leader }
     var services: ServedServices {
         ServedServices(
-            all: parts.state.cluster.services, settings: parts.state.settings, count: parts.allocation.serviceCount)
+            all: parts.state.cluster.services, settings: parts.state.settings,
+            leftToServiceLB: parts.allocation.servicesLeftToServiceLB, count: parts.allocation.serviceCount)
     }
     var routing: Routing {
         let cluster = parts.state.cluster
@@ -63,6 +64,7 @@ final class ClusterSnapshot: ClusterView {
     func services(annotatedWith keys: [String]) -> [Service] {
         parts.state.cluster.services.values.filter { service in
             keys.contains { service.annotations[$0] != nil } && parts.state.settings.serves(service)
+                && !parts.allocation.servicesLeftToServiceLB.contains(service.metadata.key)
         }
     }
 

@@ -12,6 +12,9 @@ package enum K3s {
         case server(Setting)
         /// An agent: the servers have the settings.
         case agent
+
+        /// Whether this is a server whose settings disable ServiceLB.
+        package var disablesServiceLB: Bool { if case .server(.disabled) = self { true } else { false } }
     }
 
     /// What a server's settings say about ServiceLB.

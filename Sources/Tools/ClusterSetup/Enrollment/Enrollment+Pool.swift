@@ -18,10 +18,13 @@ extension Enrollment {
     /// Makes the pool, unless the cluster has pools. If the mirror at `path` shows that a DHCP pool is active beside
     /// IPAddressPools, its ConfigMap is brought back.
     package func createPool(_ settings: Configuration.Kubernetes, mirror path: String) throws(EnrollmentError) {
-        let (lacksConfigMap, lacksResources) = (try readConfigMap(settings) == nil, try lacksResources(settings))
+        let (lacksConfigMap, lacksResources) = (try lacksConfigMap(settings), try lacksResources(settings))
         if lacksConfigMap, lacksResources {
             try apply(Self.configMap(Self.leasedPool, settings))
-            printResult("Services of type LoadBalancer get their addresses from this network's DHCP server")
+            let subject: String =
+                try readNodes().serviceLBServers.isEmpty
+                ? "Services of type LoadBalancer" : "the Services that lbd serves"
+            printResult("\(subject) get their addresses from this network's DHCP server")
         } else if lacksConfigMap, case (let text?, _?) = Self.mirrored(at: path) {
             try apply(Self.configMap(text, settings))
             printResult("restored the ConfigMap \(settings.configMapName) from \(path)")
@@ -45,7 +48,7 @@ extension Enrollment {
 
     /// Brings back the pools of a namespace that was deleted, from the mirror at `path`.
     package func restorePools(_ settings: Configuration.Kubernetes, mirror path: String) throws(EnrollmentError) {
-        guard try readConfigMap(settings) == nil, try lacksResources(settings) else { return }
+        guard try lacksConfigMap(settings), try lacksResources(settings) else { return }
         let (text, resources) = Self.mirrored(at: path)
         // The resources first: the daemons refuse a ConfigMap that lacks their addresses.
         if let resources { try restore(resources, settings) }
@@ -63,8 +66,15 @@ extension Enrollment {
         return try read("ConfigMap \(settings.configMapName)", at: path)
     }
 
+    // These two count what a dry run would have created by now.
+    private func lacksConfigMap(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> Bool {
+        try readConfigMap(settings) == nil
+            && !report.changes.contains { $0.object == "ConfigMap \(settings.configMapName)" }
+    }
+
     private func lacksResources(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> Bool {
         try !resources(settings).contains { $0.kind == .ipAddressPool }
+            && !report.changes.contains { $0.object.hasPrefix("IPAddressPool ") }
     }
 
     static func configMap(_ text: String, _ settings: Configuration.Kubernetes) -> String {

@@ -87,8 +87,7 @@ package struct Enrollment {
 
     /// Records a change of `object`, and prints the `message`. A dry run lists each change instead.
     func record(_ action: EnrollmentReport.Action, of object: String, message: String? = nil) {
-        report.record(action, of: object)
-        if report.isDryRun { printLine("\(object): would be \(action.rawValue)") }
+        if report.record(action, of: object), report.isDryRun { printLine("\(object): would be \(action.rawValue)") }
         if let message { printResult(message) }
     }
 

@@ -20,9 +20,11 @@ package final class EnrollmentReport {
     /// The Nodes on which lbd has not joined, ascending.
     package var missingNodes: [String] { nodes.map { ($0.missing + $0.unreachable).sorted() } ?? [] }
 
-    /// Records a change. An object is listed once, although several steps may write it.
-    func record(_ action: Action, of object: String) {
-        if !changes.contains(where: { $0.object == object }) { changes.append((object, action)) }
+    /// Records a change, unless an earlier step has changed the same object. Returns whether it was recorded.
+    func record(_ action: Action, of object: String) -> Bool {
+        guard !changes.contains(where: { $0.object == object }) else { return false }
+        changes.append((object, action))
+        return true
     }
 
     /// One JSON object.

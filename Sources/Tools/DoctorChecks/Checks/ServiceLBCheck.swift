@@ -57,6 +57,12 @@ package enum ServiceLBCheck {
             let what: String = "\(cause), but no Node shows that, so lbd competes with it for every Service"
             return .warning(.serviceLB, what, advice: advice, command: command)
         }
+        if let cluster, !cluster.disabledServers.isEmpty || role.disablesServiceLB {
+            let what: String =
+                "k3s on \(quotedList(cluster.enabledServers)) still runs with ServiceLB, which is disabled elsewhere or "
+                + "in its files; until that ends, the Services without a class may be unreachable"
+            return .warning(.serviceLB, what, advice: advice, command: command)
+        }
         let what: String =
             "\(cause); it keeps its Services, and lbd serves those with the loadBalancerClass \(Settings.ownClass)"
         // The owner has tried to disable it.
