@@ -89,20 +89,30 @@ from_conda_forge() {
     "$work/result/$topic" "$argument" >&2 || die "$topic does not run"
 }
 
-# The base of the mirror that the machine itself uses.
+# The base of a Debian mirror: LBD_MIRROR, or the one that the machine itself uses, or on Ubuntu mmdebstrap's default.
 debian_mirror() {
-    local mirror
-    mirror=$(first_debian_repository)
+    [[ -r $keyring ]] || die "$keyring is missing: install debian-archive-keyring"
+    local mirror=${LBD_MIRROR-}
     if [[ -z $mirror ]]; then
-        apt-get -qq update >&2 || die 'apt-get update failed'
+        [[ -n $(apt-get indextargets) ]] || apt-get -qq update >&2 || die 'apt-get update failed'
         mirror=$(first_debian_repository)
     fi
-    [[ -n $mirror ]] || die "this machine's apt has no Debian mirror"
-    [[ -r $keyring ]] || die "$keyring is missing: install debian-archive-keyring"
+    if [[ -z $mirror ]]; then
+        mirror=$(default_debian_repository) ||
+            die "neither apt nor mmdebstrap names a Debian mirror: install mmdebstrap, or set LBD_MIRROR to one"
+        say "this machine's apt has no Debian source, so $mirror is used; LBD_MIRROR=URL selects another mirror"
+    fi
     printf '%s\n' "$mirror"
 }
 
 first_debian_repository() {
     apt-get indextargets --format '$(REPO_URI) $(LABEL) $(CREATED_BY)' |
         awk '$2 == "Debian" && $3 == "Packages" { print $1; exit }'
+}
+
+# From the sources that mmdebstrap writes for an empty system. It downloads nothing. Its hooks print to standard error.
+default_debian_repository() {
+    mmdebstrap --quiet --variant=extract --skip=update,check/signed-by \
+        --setup-hook='grep --recursive --no-filename "" "$1"/etc/apt/sources.list*' stable /dev/null 2>&1 |
+        awk '!found && ($1 == "deb" || $1 == "URIs:") { print $2; found = 1 } END { exit !found }'
 }
