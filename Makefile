@@ -58,14 +58,14 @@ RELEASES := 0.1 0.2 0.3 0.4 0.5 0.6
 BUILD_PACKAGES := make git g++ pkg-config libsystemd-dev libcurl4-openssl-dev libyaml-dev libssl-dev libmicrohttpd-dev \
   libexpat1-dev libnftnl-dev libmnl-dev libncurses6 libsqlite3-0 libxml2
 QUICK_PACKAGES := $(BUILD_PACKAGES) python3-pytest python3-pytest-timeout python3-pytest-xdist python3-pycurl python3-yaml
-DEMO_PACKAGES := $(BUILD_PACKAGES) python3 python3-yaml iproute2 iptables nftables dnsmasq-base curl openssl kubectl=kubernetes-client
+DEMO_PACKAGES := $(BUILD_PACKAGES) python3 python3-yaml iproute2 iptables nftables dnsmasq-base curl openssl
 DEB_PACKAGES := make git rsync mmdebstrap systemd-container debian-archive-keyring
 APT_REPO_PACKAGES := $(DEB_PACKAGES) reprepro gpg gpg-agent
 # Another kernel for tests that want what this machine's own may lack; Debian has it for this architecture.
 UML_PACKAGES := $(if $(filter amd64,$(shell dpkg --print-architecture)),user-mode-linux)
 LINT_PACKAGES := git flake8 shellcheck
 CHECK_PACKAGES := $(sort $(QUICK_PACKAGES) $(LINT_PACKAGES) $(DEMO_PACKAGES) $(APT_REPO_PACKAGES)) procps jq conntrack strace \
-  arping serf prometheus-alertmanager bird2 frr gobgpd ndisc6 iputils-ping isc-dhcp-server arp-scan prometheus chromium chromium-driver python3-selenium python3-zeroconf tcpdump busybox radvd miniupnpd miniupnpd-nftables avahi-daemon avahi-utils dbus-daemon kmod $(UML_PACKAGES)
+  kubectl=kubernetes-client arping serf prometheus-alertmanager bird2 frr gobgpd ndisc6 iputils-ping isc-dhcp-server arp-scan prometheus chromium chromium-driver python3-selenium python3-zeroconf tcpdump busybox radvd miniupnpd miniupnpd-nftables avahi-daemon avahi-utils dbus-daemon kmod $(UML_PACKAGES)
 ARM64_PACKAGES := $(CHECK_PACKAGES) arch-test qemu-user-static qemu-system-arm e2fsprogs
 RELEASE_PACKAGES := $(ARM64_PACKAGES) piuparts
 BENCH_PACKAGES := $(CHECK_PACKAGES) keepalived e2fsprogs
@@ -140,7 +140,7 @@ apt-repo: root ## a signed apt repository for a web server, as root: dist/apt (U
 demo: root ## three nodes, a router and a client in network namespaces (HOLD=1: keep it up; KUBE=real: a real API server)
 	@scripts/install-packages $(DEMO_PACKAGES)
 	@$(MAKE) --no-print-directory --silent $(DEMO_PROGRAM)
-	@LBD_BINARY=$(CURDIR)/$(DEMO_PROGRAM) $(RUN_MODULE) Demo
+	@kubectl=$$(scripts/find-kubectl); PATH="$$PATH:$${kubectl%/*}" LBD_BINARY=$(CURDIR)/$(DEMO_PROGRAM) $(RUN_MODULE) Demo
 
 screenshots: root packages-check build ## the web page in several states and sizes, into dist/screenshots; renews README's docs/page.png
 	$(RUN_MODULE) Demo.screenshots dist/screenshots docs/page.png
