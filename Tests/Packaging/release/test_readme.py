@@ -1,98 +1,32 @@
-"""README's commands, as a newcomer runs them: as an ordinary user on a bare Debian 12 or 13 with sudo, git and make."""
+"""README's commands, as a newcomer runs them: as an ordinary user on a bare system with sudo, git and make."""
 
 from __future__ import annotations
 
-import os
 import re
-import shlex
 import shutil
-import subprocess
-import tempfile
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from debian import REPOSITORY, SUITES, debian_root, run, version
+from debian import REPOSITORY, SUITES, version
 from lab.fixtures import running
 from lab.kube import KubeControlPlane
 from lab.waiting import eventually
-
-_TIMEOUT_SECONDS = 3600
-"""For one command; a build takes minutes."""
-
-_USER_PATH = "/usr/local/bin:/usr/bin:/bin"
-"""Debian's PATH for users other than root."""
+from newcomer import USER_PATH, Newcomer, newcomer_on
+from ubuntu import newcomer_on_ubuntu
 
 _SUDO_WITH_PATH = 'sudo env PATH="$PATH"'
 
-_ADD_USER = """
-useradd --create-home pi
-echo 'pi ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/pi
-chown --recursive pi: /srv/lbd
-"""
-
 _AT_BOOT = "find /etc/systemd /etc/rc2.d -type l ! -name 'K*' | sort"
 """Shows what starts at boot: links of systemd's, and of init scripts."""
-
-_KEEP_NETWORK = 'cd "$1/etc/apt/apt.conf.d"; test ! -e 99mmdebstrap || cp 99mmdebstrap 99network'
-"""The machine is to reach its packages as this one does."""
-
-_ENTER = r"""
-mount --types overlay overlay --options "lowerdir=$base,upperdir=$disk/upper,workdir=$disk/work" "$disk/root"
-exec systemd-nspawn --quiet --register=no --keep-unit --as-pid2 --console=pipe --capability=all --hostname=localhost \
-  --directory="$disk/root" --bind="$disk/lbd:/srv/lbd" --chdir=/srv/lbd "$@"
-"""
-
-
-class Newcomer:
-    """Somebody with a clone of this repository on a machine with Debian `suite`, which is kept in the folder `disk`. It
-    has the network of this machine."""
-
-    def __init__(self, suite: str, base: Path, disk: Path) -> None:
-        self.suite = suite
-        self._environment = {"base": str(base), "disk": str(disk)}
-        for part in ("upper", "work", "root"):
-            (disk / part).mkdir()
-        run("git", "clone", "--quiet", REPOSITORY, disk / "lbd")
-        self.run(_ADD_USER)
-
-    def enter(self, command: str, *options: str, check: bool = True, path: str = _USER_PATH) -> str:
-        """Like `run`, but as the user. Prints how long it took, which is where README's times come from."""
-        started = time.monotonic()
-        as_user = ["runuser", "--user=pi", "--", "env", f"PATH={path}", "bash", "-euc", command]
-        output = self.run(shlex.join(as_user), *options, check=check)
-        print(f"{self.suite}: {time.monotonic() - started:.0f} s for {command}")
-        return output
-
-    def run(self, command: str, *options: str, check: bool = True) -> str:
-        """What a command of the shell prints; `options` are systemd-nspawn's."""
-        outcome = subprocess.run(
-            [
-                # Not longer than this process, however that ends; and with it goes all that runs inside.
-                "setpriv", "--pdeathsig=KILL", "--",
-                "unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",
-                "sh", "-euc", _ENTER, "sh", *options, "--", "bash", "-euc", command,
-            ],
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            timeout=_TIMEOUT_SECONDS, env=os.environ | self._environment | {
-                "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1", "SYSTEMD_NSPAWN_API_VFS_WRITABLE": "1",
-            },
-        )
-        print(outcome.stdout)
-        assert not check or outcome.returncode == 0, f"{command}: ended with status {outcome.returncode}"
-        return outcome.stdout
 
 
 @pytest.fixture
 def newcomer(suite: str) -> Iterator[Newcomer]:
     """One on Debian `suite`."""
-    include = "--include=systemd-sysv,sudo,git,make,ca-certificates"
-    base = debian_root("bare", include, f"--customize-hook={_KEEP_NETWORK}", suite=suite)
-    # Beside the other systems, since a build does not fit into every /tmp.
-    with tempfile.TemporaryDirectory(prefix="newcomer.", dir=base.parent) as disk:
-        yield Newcomer(suite, base, Path(disk))
+    with newcomer_on(suite) as made:
+        yield made
 
 
 def _readme_commands() -> list[str]:
@@ -134,7 +68,7 @@ def test_the_commands_work_in_their_order(newcomer: Newcomer, tmp_path: Path) ->
     assert newcomer.run("systemctl is-enabled lbd").splitlines()[0] == "enabled"
     _enroll(newcomer, enroll, tmp_path)
 
-    sudo, options, path = "sudo", [], _USER_PATH
+    sudo, options, path = "sudo", [], USER_PATH
     if newcomer.suite == "bookworm":
         # Debian 12 has no Swift. The command says where to get it; this machine's toolchain stands for that download.
         advice = newcomer.enter(check_quick, check=False)
@@ -149,6 +83,16 @@ def test_the_commands_work_in_their_order(newcomer: Newcomer, tmp_path: Path) ->
     before = newcomer.run(_AT_BOOT)
     newcomer.enter(check.replace("sudo", sudo).replace("check", "packages-check lint"), *options, path=path)
     assert newcomer.run(_AT_BOOT) == before
+
+
+def test_the_demo_and_the_installation_work_on_ubuntu(tmp_path: Path) -> None:
+    demo, install, enroll, check_quick, _ = _readme_commands()
+    with newcomer_on_ubuntu("trixie", "DEMO_PACKAGES") as newcomer:
+        assert "The demo succeeded" in newcomer.enter(demo)
+        assert enroll in newcomer.enter(install)
+        assert newcomer.run("systemctl is-enabled lbd").splitlines()[0] == "enabled"
+        _enroll(newcomer, enroll, tmp_path)
+        assert "https://www.swift.org/install/linux/" in newcomer.enter(check_quick, check=False)
 
 
 @pytest.mark.parametrize("suite", ["trixie"], indirect=True)
