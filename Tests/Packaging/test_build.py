@@ -48,6 +48,15 @@ def test_a_change_to_the_docs_compiles_nothing(checkout, root):
     assert b"A new line." in gzip.decompress((built / "usr/share/man/man8/lbd.8.gz").read_bytes())
 
 
+@pytest.mark.parametrize("architecture", ["amd64", "arm64"])
+def test_only_the_pis_program_is_linked_for_the_cortex_a53(architecture):
+    """lld refuses the flag for amd64. release/test_arm64.py looks at the result."""
+    make = ("make", "--dry-run", "--what-if=Package.swift", f"--directory={REPOSITORY}", "--file=debian/rules")
+    target = "override_dh_auto_build"
+    said = run("dpkg-architecture", "--force", f"--host-arch={architecture}", "--command", *make, target)
+    assert ("-Xclang-linker -Xswiftc -Wl,--fix-cortex-a53-843419" in said.stdout) == (architecture == "arm64")
+
+
 def on_a_pi(folder, megabytes, *argv, cgroup=None, jobs=""):
     """Runs a command that sees four cores, this much available memory, and these files in /sys/fs/cgroup."""
     (folder / "meminfo").write_text(f"MemAvailable: {megabytes << 10} kB\nSwapFree: 8000000 kB\n")

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
+import struct
 from pathlib import Path
 
 import pytest
 
-from debian import Package, built_package, debian_root, in_root, version
+from debian import Package, built_package, debian_root, in_root, run, version
 from test_package import check_binary, check_hardening, check_lintian, check_symbols
 
 _LIBRARIES = (
@@ -42,6 +44,33 @@ def test_nothing_of_the_build_is_in_the_program(program: Path) -> None:
 
 def test_it_starts_with_the_libraries_of_debian_12(program: Path) -> None:
     check_symbols(program, "arm64")
+
+
+def erratum_843419(program: Path) -> list[int]:
+    """The addresses of the erratum's commonest sequence: ADRP in the last two words of 4 KiB, an access to memory that
+    keeps ADRP's register, and then an access through that register."""
+    sections = run("readelf", "--wide", "--sections", program).stdout
+    (text,) = re.findall(r" \.text +PROGBITS +(\w+) (\w+) (\w+)", sections)
+    start, offset, size = (int(number, 16) for number in text)
+    contents = program.read_bytes()
+
+    def is_access(word: int) -> bool:
+        """A load or store of a general register, with an unsigned offset."""
+        return word & 0x3F000000 == 0x39000000
+
+    def is_sequence(address: int) -> bool:
+        first, second, third = struct.unpack_from("<3I", contents, offset + address - start)
+        register = first & 31
+        return (
+            first & 0x9F000000 == 0x90000000 and is_access(second) and second & 31 != register
+            and is_access(third) and third >> 5 & 31 == register
+        )
+
+    return [each for each in range(start, start + size - 8, 4) if each & 0xFFF >= 0xFF8 and is_sequence(each)]
+
+
+def test_it_avoids_the_erratum_of_the_cortex_a53(program: Path) -> None:
+    assert erratum_843419(program) == []
 
 
 def test_it_runs(program: Path) -> None:
