@@ -26,9 +26,10 @@ def test_systemd_likes_it(booted: Booted, package: Package, tmp_path: Path) -> N
 
     # On shutdown, when all orders are reversed, it goes while the network is still up; at boot, before the kubelet.
     assert "network.target" in booted.property("After").split()
-    assert {"kubelet.service", "k3s.service", "k3s-agent.service"} <= set(booted.property("Before").split())
+    earlier = {"kubelet", "k3s", "k3s-agent", "k3s-node", "k3s-server", "k3s-master", "k3s-worker"}
+    assert {f"{name}.service" for name in earlier} <= set(booted.property("Before").split())
     # But the handover comes before Kubernetes stops.
-    later = {"lbd", "kubelet", "k3s", "k3s-agent", "k0scontroller", "k0sworker", "rke2-server", "rke2-agent"}
+    later = earlier | {"lbd", "k0scontroller", "k0sworker", "rke2-server", "rke2-agent"}
     assert {f"{name}.service" for name in later} <= set(booted.property("After", "lbd-shutdown").split())
 
 
