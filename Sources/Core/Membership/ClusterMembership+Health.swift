@@ -60,7 +60,8 @@ extension ClusterMembership {
             return Diagnosis(
                 .noPods,
                 "the pods on this node accept no connections, so other nodes bypass them: check that Kubernetes runs "
-                    + "here (`systemctl status k3s k3s-agent kubelet`), and look for disk errors in `sudo dmesg`")
+                    + "here (`systemctl status --state=loaded 'k3s*' kubelet`), and look for disk errors in "
+                    + "`sudo dmesg`")
         }
         if let found = dataPath.forwardingFault { return found }
         if freshness.isOutdated, !state.mutations.contains(.ignoresStaleView) {

@@ -130,7 +130,7 @@ struct IncidentText {
         return switch cause {
         case .cutOff: ("Check its network cable, the switch and the router.", nil)
         case .unreachable: ("Check the power and the network cable of \(place).", nil)
-        case .podsFailed, .notReady: ("Run this on \(place):", "systemctl status k3s k3s-agent kubelet")
+        case .podsFailed, .notReady: ("Run this on \(place):", "systemctl status --state=loaded 'k3s*' kubelet")
         case .noControlPlane: ("Check Kubernetes on \(place).", nil)
         case .noPodNetwork: ("Run this on \(place):", "sudo lbd doctor")
         case .silent: ("Run this on \(place):", "systemctl status lbd")

@@ -3,7 +3,7 @@ import Model
 /// The causes and their cures, in words. The defect is `noRoute` if this node still reaches its own pods.
 extension Diagnosis {
     static let restartProxy =
-        "restart kube-proxy (delete its pod, or `sudo systemctl restart k3s` or `k3s-agent`), and remove "
+        "restart kube-proxy (delete its pod, or `sudo systemctl restart 'k3s*.service'`), and remove "
         + "`flush ruleset` from /etc/nftables.conf"
     static let allowForwarding =
         "allow forwarding in the firewall (`sudo iptables -P FORWARD ACCEPT`, or `sudo ufw default allow routed`)"
@@ -27,14 +27,14 @@ extension Diagnosis {
         Diagnosis(
             .noRoute,
             "this node has no route to the pods on \"\(path.node)\", so lbd prefers other nodes: restart the pod "
-                + "network (delete its pod on this node, or `sudo systemctl restart k3s` or `k3s-agent`)")
+                + "network (delete its pod on this node, or `sudo systemctl restart 'k3s*.service'`)")
     }
 
     /// k3s runs kube-proxy and the pod network in one process. Without it, the routes to other nodes go stale.
     static let kubernetesStopped = Diagnosis(
         .noRoute,
         "kube-proxy is unhealthy on this node, and it cannot reach the pods on other nodes, so lbd prefers other "
-            + "nodes: check that Kubernetes runs here (`systemctl status k3s k3s-agent kubelet`)")
+            + "nodes: check that Kubernetes runs here (`systemctl status --state=loaded 'k3s*' kubelet`)")
 
     static func unreachable(_ path: Targets.Path) -> Diagnosis {
         Diagnosis(

@@ -29,7 +29,7 @@ public enum Remedy {
         + "control plane, and that `server` in the kubeconfig is correct"
     private static let agent =
         "k3s waits for its server, or is stopped on this agent: check the server node, then `systemctl status "
-        + "k3s-agent` here"
+        + "--state=loaded 'k3s*'` here"
 
     /// What to do about a server that refuses lbd right after an outage.
     public static let patience = "it is probably still starting: wait a minute"
