@@ -74,8 +74,9 @@ def test_the_commands_that_hold_prints_work(tmp_path: Path) -> None:
             done = subprocess.run(command, shell=True, capture_output=True, text=True, timeout=LIMIT_SECONDS)
             assert done.returncode == 0 and done.stdout, f"{command}\n{done.stdout}{done.stderr}"
         report = subprocess.check_output(f"{commands[0]} --json", shell=True, timeout=LIMIT_SECONDS)
-        # The clock is this machine's, so a hint about it is true. The demo has no phone to notify.
-        findings = [each for each in json.loads(report)["findings"] if each["topic"] not in ("clock", "notifications")]
+        # The clock and the host are this machine's, so a hint about them is true. The demo has no phone to notify.
+        ignored = ("clock", "host", "notifications")
+        findings = [each for each in json.loads(report)["findings"] if each["topic"] not in ignored]
         assert findings and [f"{each['topic']}: {each['what']}" for each in findings if each["level"] != "fine"] == []
 
         (port,) = re.findall(r"http://127\.0\.0\.1:(\d+)/", text)

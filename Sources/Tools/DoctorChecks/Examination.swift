@@ -117,6 +117,7 @@ package final class Examination {
             first += AppsCheck.findings(status, mayReschedule: visit.way.isOpen && !visit.reschedules)
         }
         first += NotificationsCheck.findings(status, isEnabled: configuration.notifications != nil)
+        first += hostFindings()
         let nameServers = NameServers { try? File.read($0, limit: NameServers.fileLimit) }
         let ofCluster =
             !hasCluster
@@ -178,6 +179,12 @@ package final class Examination {
         return FirewallCheck.findings(
             Firewall.read(for: links), gossipPort: configuration.gossip.port, webPort: web, isAlone: isAlone,
             hasProfile: access(FirewallCheck.profile, R_OK) == 0)
+    }
+
+    private func hostFindings() -> [Finding] {
+        let read: (String) -> [UInt8]? = { try? File.read($0, limit: YAML.maximumLength) }
+        let list: (String) -> [String] = { (try? Folder.names(in: $0)) ?? [] }
+        return HostCheck.findings(HostFacts(read: read, list: list))
     }
 
     private func linkFindings(_ usable: [Link], _ routing: Routing, hasDaemon: Bool) -> [Finding] {

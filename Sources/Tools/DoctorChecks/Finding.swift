@@ -45,6 +45,7 @@ package struct Finding: Codable, Hashable {
         case serviceLB = "serviceLB"
         case firewall = "firewall"
         case gossip = "gossip"
+        case host = "host"
         case clock = "clock"
 
         /// The heading for people.
@@ -73,6 +74,7 @@ package struct Finding: Codable, Hashable {
             case .serviceLB: "k3s ServiceLB"
             case .firewall: "Firewall"
             case .gossip: "Other nodes"
+            case .host: "Power, swap and journal"
             case .clock: "Clock"
             }
         }

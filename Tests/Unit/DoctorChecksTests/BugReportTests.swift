@@ -18,7 +18,8 @@ import Testing
     @Test func aPiIsDescribedWithoutCommentsOrURLPaths() {
         let files = [
             "/proc/device-tree/model": "Raspberry Pi 4 Model B Rev 1.4\0",
-            "/sys/devices/platform/soc/soc:firmware/get_throttled": "50005\n",
+            "/sys/class/hwmon/hwmon1/name": "rpi_volt\n", "/sys/class/hwmon/hwmon1/in0_lcrit_alarm": "1\n",
+            "/sys/class/thermal/thermal_zone0/temp": "61344\n", "/proc/stat": "procs_running 1\nprocs_blocked 3\n",
             "/etc/os-release": "NAME=Debian\nPRETTY_NAME=\"Debian GNU/Linux 13 (trixie)\"\n",
             "/sys/class/net/eth0/device/uevent": "DRIVER=bcmgenet\n", "/sys/class/net/eth0/speed": "1000\n",
         ]
@@ -30,12 +31,23 @@ import Testing
             diagnosis: Diagnosis(node: "pi", findings: []), system: system, settings: Array(settings.utf8), history: []
         ).text
         for line in [
-            "board: Raspberry Pi 4 Model B Rev 1.4", "throttled: 50005", "system: Debian GNU/Linux 13 (trixie)",
+            "board: Raspberry Pi 4 Model B Rev 1.4", "undervoltage: yes", "system: Debian GNU/Linux 13 (trixie)",
+            "temperature: 61 C", "disk pressure: not measured; blocked processes: 3",
             "Kubernetes: v1.34.3+k3s1", "eth0: bcmgenet, 1000 Mbit/s", "bypass: false",
             "hostAddresses.check: http://127.0.0.1:80", "The daemon does not answer.",
         ] {
             #expect(text.contains("\n\(line)\n"))
         }
         #expect(!text.contains("hunter2"))
+    }
+
+    @Test func theFileThatMakesThePisKernelWarnIsNotRead() {
+        var paths: [String] = []
+        _ = SystemFacts(interfaces: [], serverVersion: nil) { (path: String) -> [UInt8]? in
+            paths.append(path)
+            return nil
+        }
+        let deprecated: [String] = paths.filter { $0.hasSuffix("get_throttled") }
+        #expect(deprecated.isEmpty)
     }
 }

@@ -19,14 +19,21 @@ struct SystemFacts {
         let machine: String = withUnsafeBytes(of: name.machine) {
             String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
         }
+        // Raspberry Pi OS has pressure statistics only with psi=1 on the kernel's command line.
+        let pressure: String? =
+            line("/proc/pressure/io")
+            ?? line("/proc/stat", after: "procs_blocked ").map { "not measured; blocked processes: \($0)" }
+        let undervoltage: String? = HostFacts.isUndervolted(read: read).map { $0 ? "yes" : "not now" }
+        let millidegrees: Int? = line("/sys/class/thermal/thermal_zone0/temp").flatMap { Int($0) }
+        let temperature: String? = millidegrees.map { "\($0 / 1000) C" }
         var facts: [(name: String, value: String?)] = [
             ("board", line("/proc/device-tree/model") ?? line("/sys/class/dmi/id/product_name")),
             ("processor", "\(machine), \(sysconf(Int32(_SC_NPROCESSORS_ONLN))) cores, pages of \(getpagesize()) bytes"),
             ("memory", line("/proc/meminfo", after: "MemTotal:")),
             ("load", line("/proc/loadavg")),
-            ("disk pressure", line("/proc/pressure/io")),
-            // The Pi's firmware: bit 0 is undervoltage now, bit 16 since the boot.
-            ("throttled", line("/sys/devices/platform/soc/soc:firmware/get_throttled")),
+            ("disk pressure", pressure),
+            ("undervoltage", undervoltage),
+            ("temperature", temperature),
             ("system", line("/etc/os-release", after: "PRETTY_NAME=")),
             ("kernel", line("/proc/sys/kernel/osrelease")),
             ("Kubernetes", serverVersion ?? "not known"),
