@@ -14,7 +14,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import pytest
@@ -31,12 +31,13 @@ def namespaces(demo: subprocess.Popen[bytes]) -> list[Path]:
 
 
 @contextlib.contextmanager
-def running(output: Path, hold: str = "") -> Iterator[subprocess.Popen[bytes]]:
+def running(output: Path, hold: str = "", prefix: Sequence[str] = ()) -> Iterator[subprocess.Popen[bytes]]:
     """The demo in a process group of its own, as in a terminal. It must leave no file, namespace or process."""
     # Not below tmp_path, which is too long for the daemons' sockets.
     with tempfile.TemporaryDirectory() as directory, output.open("w") as file:
         environment = os.environ | {"TMPDIR": directory, "HOLD": hold, "KUBE": ""}
-        demo = subprocess.Popen(DEMO, cwd=TESTS, env=environment, stdout=file, stderr=file, process_group=0)
+        argv = [*prefix, *DEMO]
+        demo = subprocess.Popen(argv, cwd=TESTS, env=environment, stdout=file, stderr=file, process_group=0)
         try:
             yield demo
         finally:
@@ -61,6 +62,15 @@ def test_it_shows_a_failover_in_60_lines(tmp_path: Path) -> None:
     incident = rf"{dead} is unreachable since .* No app is down because of it. lbd sends the"
     assert re.search(incident, " ".join(text.split())), text
     assert "token" not in text, "lbd enroll printed a kubeconfig"
+
+
+def test_it_works_where_the_package_has_added_its_user(tmp_path: Path) -> None:
+    """The demo's daemons run as root, with kubeconfigs that the user lbd may not read."""
+    output, users = tmp_path / "output", tmp_path / "passwd"
+    users.write_text(Path("/etc/passwd").read_text() + "lbd:x:64999:64999::/nonexistent:/usr/sbin/nologin\n")
+    script = f'mount --bind {users} /etc/passwd && exec "$@"'
+    with running(output, prefix=["unshare", "--mount", "sh", "-c", script, "sh"]) as demo:
+        assert demo.wait(LIMIT_SECONDS) == 0, output.read_text()
 
 
 def test_the_commands_that_hold_prints_work(tmp_path: Path) -> None:

@@ -85,7 +85,7 @@ final class ClusterConnection {
         }
         if access(path, F_OK) != 0, errno == ENOENT { return fetchOrReportMissingKubeconfig() }
         isFileMissing = false
-        if let objection = DaemonUser.objection(toReading: path) {
+        if access(path, R_OK) != 0, let objection = DaemonUser.objection(toReading: path) {
             return report.problem(.kubeconfig, "\(path): \(objection)")
         }
         do {
