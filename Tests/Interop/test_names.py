@@ -326,7 +326,7 @@ def test_the_page_opens_a_service_by_its_name(home: Home, tmp_path: Path) -> Non
     with Browser(cluster.lan.client, tmp_path, hosts=hosts) as browser:
         for name in (*routers, "raspberry.local"):
             browser.open(f"http://{name}:7472/")
-            assert "home/photos: it has no ready endpoint" in browser.text("#problems")
+            assert "Photos\nstarting" in browser.text()
         browser.picture(tmp_path / "door.png")
         browser.click("Pihole")
         is_there = "location.href === 'http://pihole.local/' && document.readyState === 'complete'"
