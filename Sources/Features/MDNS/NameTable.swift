@@ -114,7 +114,9 @@ struct NameTable {
             reservations.holders[name]?.goneDay = wanted.contains(name) ? nil : holder.goneDay ?? today
             if !wanted.contains(name), present.contains(holder.key) { reservations.holders[name] = nil }
         }
-        for claim in claims where claim.isValid && !nodeNames.contains(claim.name) {
+        // Until this node sees a Service's address, an answer may come from a node that has seen it already.
+        for claim in claims
+        where claim.isValid && !nodeNames.contains(claim.name) && !claim.wish.service.ingress.isEmpty {
             guard let device = heard[claim.name], device.seenDay > reservations.devices[claim.name]?.seenDay ?? .min
             else { continue }
             reservations.devices[claim.name] = device

@@ -8,6 +8,7 @@ import Wire
 private struct Timeline {
     var text = ""
     var today = 100
+    var ingress: [Service.Ingress] = [.ip("192.168.1.240")]
 
     /// The names of Services called wiki in these namespaces, the oldest first.
     mutating func names(
@@ -16,6 +17,7 @@ private struct Timeline {
         let services = namespaces.enumerated().map { age, namespace in
             var service = Service(metadata: ObjectMeta(key: ObjectKey(namespace: namespace, name: "wiki")))
             (service.createdAt, service.annotations) = (CreationTime("\(age)"), annotations[namespace] ?? [:])
+            service.ingress = ingress
             return service
         }
         let table = NameTable(
@@ -48,6 +50,14 @@ private struct Timeline {
         #expect(time.names("test") == [["wiki-test"]])
         time.today += 1
         #expect(time.names("test") == [["wiki", "wiki-test"]])
+    }
+
+    /// A node whose watch lags hears another node answer for a new Service.
+    @Test func anAnswerIsNoDeviceWhileTheServiceWaitsForItsAddress() {
+        var time = Timeline(ingress: [])
+        #expect(time.names("home", heard: true) == [["wiki"]])
+        time.ingress = Timeline().ingress
+        #expect(time.names("home", heard: true) == [["wiki-home"]])
     }
 
     @Test func aDeviceIsStoredOnlyIfItsNameIsWantedAndEachSightingRenewsIt() {
