@@ -60,6 +60,10 @@ def test_yaml_blocks_parse_and_lbd_accepts_its_own(text: str, tmp_path: Path) ->
     first, *_ = yaml.safe_load_all(text)
     if first.get("kind") in ("Service", "Deployment", "HelmChartConfig") or "scrape_configs" in first:
         return
+    if "lbd" in first:
+        # An inventory for Ansible.
+        first = first["lbd"]["vars"]["lbd_pools"]
+        text = yaml.safe_dump(first)
     block, pools = tmp_path / "block.yaml", tmp_path / "pools.yaml"
     block.write_text(text)
     # Named, so that the check does not read this machine's own pools.

@@ -1,0 +1,34 @@
+---
+- name: Run lbd check on the settings
+  ansible.builtin.command:
+    cmd: lbd check --config /dev/stdin
+    stdin: "{{ _lbd_settings_text }}"
+  register: _lbd_settings_check
+  check_mode: false
+  changed_when: false
+  failed_when: false
+
+- name: Require valid settings
+  ansible.builtin.assert:
+    that: _lbd_settings_check.rc == 0
+    fail_msg: "{{ _lbd_settings_check.stderr | regex_replace('/dev/stdin[:0-9]*:', 'lbd_settings:') }}"
+    quiet: true
+
+- name: Run lbd check on the pools
+  ansible.builtin.command:
+    cmd: lbd check -
+    stdin: "{{ _lbd_pools_text }}"
+  register: _lbd_pools_check
+  when: _lbd_has_pools
+  check_mode: false
+  changed_when: false
+  failed_when: false
+  # Pools may contain BGP passwords.
+  no_log: true
+
+- name: Require valid pools
+  ansible.builtin.assert:
+    that: _lbd_pools_check.rc == 0
+    fail_msg: "{{ _lbd_pools_check.stderr | replace('/dev/stdin', 'lbd_pools') }}"
+    quiet: true
+  when: _lbd_has_pools
