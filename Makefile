@@ -63,7 +63,7 @@ DEB_PACKAGES := make git rsync mmdebstrap systemd-container debian-archive-keyri
 APT_REPO_PACKAGES := $(DEB_PACKAGES) reprepro gpg gpg-agent
 # Another kernel for tests that want what this machine's own may lack; Debian has it for this architecture.
 UML_PACKAGES := $(if $(filter amd64,$(shell dpkg --print-architecture)),user-mode-linux)
-LINT_PACKAGES := git flake8 shellcheck
+LINT_PACKAGES := git flake8 shellcheck ansible-core ansible-lint
 CHECK_PACKAGES := $(sort $(QUICK_PACKAGES) $(LINT_PACKAGES) $(DEMO_PACKAGES) $(APT_REPO_PACKAGES)) procps jq conntrack strace \
   kubectl=kubernetes-client arping serf prometheus-alertmanager bird2 frr gobgpd ndisc6 iputils-ping isc-dhcp-server arp-scan prometheus chromium chromium-driver python3-selenium python3-zeroconf tcpdump busybox radvd miniupnpd miniupnpd-nftables avahi-daemon avahi-utils dbus-daemon kmod $(UML_PACKAGES)
 ARM64_PACKAGES := $(CHECK_PACKAGES) arch-test qemu-user-static qemu-system-arm e2fsprogs
@@ -145,12 +145,13 @@ demo: root ## three nodes, a router and a client in network namespaces (HOLD=1: 
 screenshots: root packages-check build ## the web page in several states and sizes, into dist/screenshots; renews README's docs/page.png
 	$(RUN_MODULE) Demo.screenshots dist/screenshots docs/page.png
 
-lint: ## formatting, as .swift-format says; new scripts by flake8 and shellcheck
+lint: ## formatting, as .swift-format says; new scripts by flake8 and shellcheck; the Ansible collection
 	@scripts/install-packages $(LINT_PACKAGES)
 	$(GREP_TESTS) --files-without-match | $(SWIFT_FORMAT) lint --strict --parallel
 	$(GREP_TESTS) --files-with-matches | $(SWIFT_FORMAT) lint --strict --parallel $(TEST_STYLE)
 	scripts/lint-test-arguments
 	scripts/lint-scripts
+	scripts/lint-ansible
 
 format: ## put the sources into shape
 	find Package.swift Sources Tests -name '*.swift' -print0 | $(SWIFT_FORMAT) --in-place --parallel
