@@ -108,6 +108,18 @@ def test_the_page_about_the_host_names_every_unit_table_and_path() -> None:
     assert [name for name in (*tables, *(unit.name for unit in units), *paths) if f"`{name}`" not in page] == []
 
 
+def test_the_page_about_ansible_names_every_variable() -> None:
+    role = REPOSITORY / "ansible/roles/lbd"
+    listed = re.findall(r"(?m)^\| `(lbd_\w+)` \|", (DOCS / "ansible.md").read_text())
+    specified = yaml.safe_load((role / "meta/argument_specs.yml").read_text())["argument_specs"]["main"]["options"]
+    assert set(listed) == set(specified) == set(yaml.safe_load((role / "defaults/main.yml").read_text()))
+
+
+def test_the_ansible_collection_has_the_version_of_the_package() -> None:
+    version = yaml.safe_load((REPOSITORY / "ansible/galaxy.yml").read_text())["version"]
+    assert (REPOSITORY / "debian/changelog").read_text().startswith(f"lbd ({version}) ")
+
+
 def test_the_issue_template_asks_for_a_command_that_exists() -> None:
     template = yaml.safe_load((REPOSITORY / ".github/ISSUE_TEMPLATE/report.yml").read_text())
     (command,) = re.findall(r"`sudo lbd ([^`]+)`", str(template["body"]))
