@@ -76,7 +76,8 @@ class Ansible:
         inventory = {"lbd": {"hosts": self._hosts, "vars": variables}}
         (self.folder / "inventory.yml").write_text(yaml.safe_dump(inventory, sort_keys=False))
         done = self._run("ansible-playbook", "-i", "inventory.yml", playbook, *options, check=False)
-        assert done.returncode == (2 if fails else 0), done.stdout[-20_000:]
+        _, mark, rest = done.stdout.partition("\nfatal: ")
+        assert done.returncode == (2 if fails else 0), (mark + rest)[:3000] or done.stdout[-3000:]
         return Run(done.stdout)
 
     def write_playbook(self, **keywords: Any) -> str:

@@ -34,6 +34,7 @@
       when: _lbd_temp.path is defined
       check_mode: false
       changed_when: false
+      diff: false
 
 - name: Enroll the cluster
   ansible.builtin.include_tasks: cluster.yml

@@ -1,8 +1,15 @@
 ---
+- name: Write the settings to a temporary file
+  ansible.builtin.copy:
+    content: "{{ _lbd_settings_text }}"
+    dest: "{{ _lbd_temp.path }}/lbd.yaml"
+    mode: "0644"
+  check_mode: false
+  changed_when: false
+  diff: false
+
 - name: Run lbd check on the settings
-  ansible.builtin.command:
-    cmd: lbd check --config /dev/stdin
-    stdin: "{{ _lbd_settings_text }}"
+  ansible.builtin.command: lbd check --config {{ _lbd_temp.path | quote }}/lbd.yaml
   register: _lbd_settings_check
   check_mode: false
   changed_when: false
@@ -11,7 +18,9 @@
 - name: Require valid settings
   ansible.builtin.assert:
     that: _lbd_settings_check.rc == 0
-    fail_msg: "{{ _lbd_settings_check.stderr | regex_replace('/dev/stdin[:0-9]*:', 'lbd_settings:') }}"
+    fail_msg: >-
+      {{ _lbd_settings_check.stderr | replace(_lbd_temp.path ~ '/lbd.yaml', 'lbd_settings')
+         | regex_replace('lbd_settings:[:0-9]+', 'lbd_settings:') }}
     quiet: true
 
 - name: Run lbd check on the pools
