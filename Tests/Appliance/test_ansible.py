@@ -16,7 +16,7 @@ from lab.kube import KubeControlPlane
 from lab.lan import CONTROL_ADDRESS, NODES
 from lab.node import REPOSITORY
 from lab.objects import CONFIG
-from lab.pools import BROKEN
+from lab.pools import BROKEN, POOL, WIDER
 from lab.waiting import eventually
 from rig.ansible import SERVER, Ansible, BareShelf
 from rig.pi import Pi
@@ -29,17 +29,6 @@ pytestmark = pytest.mark.timeout(1800)
 INSTALL, REMOVE = "lbd.cluster.install", "lbd.cluster.remove"
 ALL = set(NODES)
 TOPIC, PASSWORD = "topic-of-the-test", "password-of-the-test"
-RESOURCES = """\
-apiVersion: metallb.io/v1beta1
-kind: IPAddressPool
-metadata: {name: home, namespace: metallb-system}
-spec:
-  addresses: [192.168.2.128/25]
----
-apiVersion: metallb.io/v1beta1
-kind: L2Advertisement
-metadata: {name: home, namespace: metallb-system}
-"""
 
 
 @pytest.fixture
@@ -95,12 +84,13 @@ def test_from_a_file_to_a_page_and_back(bare: Shelf, ansible: Ansible, package: 
 
     before = _state(bare)
     assert ansible.play(INSTALL, variables).hosts_with("changed") == set()
-    others = {"lbd_settings": {"names": False}, "lbd_pools": RESOURCES}
+    others = {"lbd_settings": {"names": False}, "lbd_pools": WIDER}
     run = ansible.play(INSTALL, variables | others, "--check", "--diff")
-    assert "+names: false" in run.output and re.search("IPAddressPool .*home: created", run.output)
+    assert "+names: false" in run.output and re.search("ConfigMap .*config: updated", run.output)
     for typo, error in (
         ({"lbd_settings": {"portForwardin": True}}, "lbd_settings: error: .*portForwardin"),
         ({"lbd_pools": BROKEN}, "lbd_pools:4:3: error: .*adresses"),
+        ({"lbd_pools": {"kind": "IPAddressPool"}}, "lbd_pools must be"),
         ({"lbd_notification_url": f"example.org/{TOPIC}"}, "lbd_notification_url must begin with"),
     ):
         run = ansible.play(INSTALL, variables | others | typo, "-vvv", fails=True)
@@ -118,7 +108,7 @@ def test_an_upgrade_goes_node_by_node_and_loses_nothing(
 ) -> None:
     """From a repository, in the owner's own play. It has `serial` only for the installation."""
     first = bare.nodes[NODES[0]]
-    variables = {"lbd_repository": bare.repository.url, "lbd_pools": RESOURCES}
+    variables = {"lbd_repository": bare.repository.url, "lbd_pools": POOL}
     assert ansible.play(ansible.write_playbook(serial=1), variables).output.count(": Run lbd enroll]") == 1
     playbook = ansible.write_playbook()
     bare.wait_settled()

@@ -24,7 +24,7 @@ argument_specs:
         type: dict
       lbd_pools:
         description:
-          - The cluster's pools, as a mapping or the text of a file, see lbd-pools.yaml(5).
+          - The cluster's pools, as a mapping or a text with the key C(address-pools), see lbd-pools.yaml(5).
           - With the word C(dhcp), a cluster without pools gets its addresses from the router.
           - By default the pools stay as they are.
         type: raw

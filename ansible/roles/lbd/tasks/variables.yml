@@ -21,14 +21,19 @@
     fail_msg: lbd_notification_url must begin with https:// or http://, and contain no spaces.
     quiet: true
 
-- name: Check the form of the settings and the pools
+- name: Check the form of the settings
   ansible.builtin.assert:
-    that:
-      - lbd_settings is mapping
-      - lbd_pools is mapping or lbd_pools is string
+    that: lbd_settings is mapping
+    fail_msg: lbd_settings must be a mapping with the keys of lbd.yaml(5).
+    quiet: true
+
+# lbd check also accepts Kubernetes objects, but lbd enroll does not.
+- name: Check the form of the pools
+  ansible.builtin.assert:
+    that: not _lbd_has_pools or _lbd_pools_text | string is search('(?m)^address-pools:')
     fail_msg: >-
-      lbd_settings must be a mapping.
-      lbd_pools must be a mapping with the key address-pools, the text of a file, or the word dhcp.
+      lbd_pools must be the word dhcp, or have the top-level key address-pools: see lbd-pools.yaml(5).
+      Apply MetalLB's custom resources with kubectl instead.
     quiet: true
 
 - name: Read the top-level keys of settings that this role has not written # noqa: command-instead-of-module
