@@ -84,6 +84,7 @@ def test_from_a_file_to_a_page_and_back(bare: Shelf, ansible: Ansible, package: 
 
     before = _state(bare)
     assert ansible.play(INSTALL, variables).hosts_with("changed") == set()
+    assert "lbd enroll does not run" in ansible.play(INSTALL, variables, "--limit", NODES[0]).output
     others = {"lbd_settings": {"names": False}, "lbd_pools": WIDER}
     run = ansible.play(INSTALL, variables | others, "--check", "--diff")
     assert "+names: false" in run.output and re.search("ConfigMap .*config: updated", run.output)

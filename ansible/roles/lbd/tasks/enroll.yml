@@ -25,7 +25,8 @@
           {{ ['lbd', 'enroll', '--json', '--kubeconfig', _lbd_admin.kubeconfig[0]] + _lbd_admin.options
              + (['--dry-run'] if ansible_check_mode else []) }}
         stdin: "{{ _lbd_admin.pools }}"
-      delegate_to: "{{ _lbd_admin.host }}"
+      # Ansible evaluates this also for a task that it skips.
+      delegate_to: "{{ _lbd_admin.host | default(inventory_hostname) }}"
       register: _lbd_enrollment
       check_mode: false
       changed_when: _lbd_enrollment.rc == 0 and _lbd_result.changed
