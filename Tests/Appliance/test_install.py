@@ -147,8 +147,8 @@ def _expose(shelf: Shelf, namespace: str) -> None:
     """The document's Deployment and Service, in a namespace that goes after the test."""
     shelf.namespaces.append(namespace)
     _kubectl(shelf, f"kubectl create namespace {namespace}", namespace)
-    _kubectl(shelf, _command("kubectl create deployment"), namespace)
-    _kubectl(shelf, _command("kubectl expose deployment"), namespace)
+    _kubectl(shelf, _command("kubectl create deployment web"), namespace)
+    _kubectl(shelf, _command("kubectl expose deployment web"), namespace)
 
 
 def _kubectl(shelf: Shelf, command: str, namespace: str) -> str:

@@ -94,8 +94,8 @@ def test_one_command_for_each_node_then_pull_any_plug(home: Home, capsys: pytest
     """A node that comes later joins by its kubelet's own certificate, and takes over from one that stops. Then the
     Deployment gets a Pod on each node, and survives each of them."""
     lan, cluster, worker = home.lan, home.cluster, home.worker
-    cluster.admin(_command("kubectl create deployment").replace("nginx", WEB_IMAGE))
-    cluster.admin(_command("kubectl expose"))
+    cluster.admin(_command("kubectl create deployment web").replace("nginx", WEB_IMAGE))
+    cluster.admin(_command("kubectl expose deployment web"))
     address = home.address(_command("kubectl get service"))
     assert home.router.resolve("web") == address
 
