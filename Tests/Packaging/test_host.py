@@ -13,6 +13,7 @@ printf '[Journal]\nStorage=volatile\n' |
   install -D -m 644 /dev/stdin /usr/lib/systemd/journald.conf.d/40-rpi-volatile-storage.conf
 systemctl restart systemd-journald
 rm -rf /var/log/journal
+systemctl restart lbd
 """
 
 _K3S_NODE = r"""

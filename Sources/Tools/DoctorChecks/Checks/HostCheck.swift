@@ -1,10 +1,11 @@
 /// Whether the host's power, swap and journal suit a load balancer.
 enum HostCheck {
-    /// Drop-ins are read in the order of their names, and Raspberry Pi OS has some up to 80.
+    /// Drop-ins are read in the order of their names, and Raspberry Pi OS has some up to 80. Without
+    /// `--relinquish-var`, Debian 12's journald may leave the entries so far in memory.
     private static let keepJournal: String =
         "printf '[Journal]\\nStorage=persistent\\n' | sudo install -D -m 644 /dev/stdin "
         + "/etc/systemd/journald.conf.d/90-persistent.conf && sudo systemctl restart systemd-journald && "
-        + "sudo journalctl --flush"
+        + "sudo journalctl --relinquish-var && sudo journalctl --flush"
 
     static func findings(_ facts: HostFacts) -> [Finding] {
         var findings: [Finding] = []
