@@ -211,7 +211,9 @@ extension ClusterMembership {
         }
         for name in before.subtracting(present).sorted() {
             switch hosts.states[name]?.daemon {
-            case .alive: turn.log(.notice, .nodeHeard, "lbd on node \"\(name)\" is back", node: name)
+            // Its heartbeats, its gossip and its Lease return in any order.
+            case .alive, .suspected, .stalled, .joining, .blocked:
+                turn.log(.notice, .nodeHeard, "lbd on node \"\(name)\" is back", node: name)
             case .silent:
                 turn.log(
                     .warning, .nodeSilent,
