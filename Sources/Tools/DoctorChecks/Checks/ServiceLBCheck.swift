@@ -59,8 +59,9 @@ package enum ServiceLBCheck {
         }
         if let cluster, !cluster.disabledServers.isEmpty || role.disablesServiceLB {
             let what: String =
-                "k3s on \(quotedList(cluster.enabledServers)) still runs with ServiceLB, which is disabled elsewhere or "
-                + "in its files; until that ends, the Services without a class may be unreachable"
+                "k3s on \(quotedList(cluster.enabledServers)) still runs with ServiceLB, which is disabled on "
+                + "another server or in its files; until it restarts without ServiceLB, the Services without a class "
+                + "may be unreachable"
             return .warning(.serviceLB, what, advice: advice, command: command)
         }
         let what: String =
