@@ -94,13 +94,16 @@ extension World {
     private func truth(about service: Service) -> Oracle.Truth {
         guard let address = service.ingressAddresses.first else { return .lost }
         let owners = daemons.filter { $0.claims.keys.contains { $0.address == address } && reachesClient($0.index) }
-        // A frozen daemon may not know that its address has failed over. Without any owner, only the clients that
-        // still have the last one's MAC address may get through.
+        // A frozen daemon may not know that its address has failed over.
         guard let entry = (owners.first(where: \.isAwake) ?? owners.first)?.index ?? node(for: address) else {
             return .lost
         }
         let answers = answers(to: service, through: entry)
-        return !answers.contains(true) ? .lost : answers.contains(false) || owners.isEmpty ? .partlyLost : .answered
+        // Unless a daemon replies to ARP, only the clients that still have the MAC address get through.
+        let isResolved =
+            owners.contains(where: \.isAwake)
+            || !owners.isEmpty && daemons.contains { $0.isAwake && $0.announcer.proxies[address] != nil }
+        return !answers.contains(true) ? .lost : answers.contains(false) || !isResolved ? .partlyLost : .answered
     }
 
     /// Whether each pod replies to which the node `entry` sends requests.
