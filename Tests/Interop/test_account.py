@@ -167,11 +167,13 @@ def patched(path, change, undo):
     return fault
 
 
-def kubelet_stops(cluster):
-    """As the node controller does it after 40 s."""
-    changes = [{"status": {"conditions": [{"type": "Ready", "status": each}]}} for each in ("Unknown", "True")]
-    with lasting(unready("pihole", "local", "immich", "web-2"), cluster):
-        yield from patched(f"/api/v1/nodes/{WORKER}/status", *changes)(cluster)
+def node_not_ready(status):
+    """The node controller writes "Unknown" after 40 s of silence, and a kubelet "False" when containerd hangs."""
+    def fault(cluster):
+        changes = [{"status": {"conditions": [{"type": "Ready", "status": each}]}} for each in (status, "True")]
+        with lasting(unready("pihole", "local", "immich", "web-2"), cluster):
+            yield from patched(f"/api/v1/nodes/{WORKER}/status", *changes)(cluster)
+    return fault
 
 
 def cable_beside_wifi(cluster):
@@ -228,7 +230,8 @@ FAULTS = {
     "node": (power_cut(WORKER), ON_WORKER, f"{WORKER} is unreachable"),
     "node of the controller": (power_cut(EDGE), BEHIND, f"{EDGE} is unreachable"),
     "cable beside Wi-Fi": (cable_beside_wifi, ON_WORKER, f"{WORKER} is unreachable"),
-    "kubelet": (kubelet_stops, ON_WORKER, f"Kubernetes on {WORKER} is not responding"),
+    "kubelet": (node_not_ready("Unknown"), ON_WORKER, f"Kubernetes on {WORKER} is not responding"),
+    "container runtime": (node_not_ready("False"), ON_WORKER, f"Kubernetes on {WORKER} is not responding"),
     "daemon": (daemon_crashes, {"Local"}, f"lbd on {WORKER} is not responding"),
     "endpoint": (unready("pihole"), {"Pi-hole"}, "Pi-hole is down"),
     "endpoint of a route": (unready("immich"), {"Photos"}, "Photos is down"),
@@ -299,3 +302,42 @@ def test_what_traefik_refuses_is_not_called_fine(home, change):
         (finding,) = [each for each in node.findings("routes") if each["level"] != "fine"]
         assert finding["level"] == "unknown" and "Traefik refuses by default" in finding["what"]
         assert 'lbd_app_up{app="Wiki"}' not in node.page("/metrics") and "All apps are up" not in node.command("status")
+
+
+def test_a_shared_address_that_a_stale_node_should_announce_is_not_called_up(tmp_path):
+    """That node does not learn that the only pod has moved to it. Both policies share only without selectors."""
+    with pod_cluster(tmp_path) as cluster:
+        address, ports = "192.168.2.210", {"local": 80, "web": 81}
+
+        def place(node):
+            pod = cluster.add_pod(node, node)
+            for name in ports:
+                slices = objects.endpoints(name, [node])
+                slices["endpoints"] = [objects.endpoint(pod.addresses[0], node)]
+                cluster.control.apply(slices | {"ports": [{"name": "web", "port": 8080}]})
+
+        place(EDGE)
+        for name, port in ports.items():
+            cluster.control.apply(objects.service(
+                name, selector=None, ports=[HTTP[0] | {"port": port}], loadBalancerIP=address,
+                externalTrafficPolicy="Local" if name == "local" else "Cluster",
+                annotations={"metallb.io/allow-shared-ip": "yes"},
+            ))
+
+        def states():
+            return [app["state"] for app in cluster.nodes[WATCHER].status().get("apps", [])]
+
+        def answers():
+            cluster.lan.client.namespace.ip("neighbour", "flush", "all")
+            curl = ("curl", "--silent", "--max-time", "2", f"http://{address}:81/")
+            return cluster.lan.client.namespace.run(*curl, check=False).returncode == 0
+
+        eventually("both are up", lambda: states() == ["up", "up"] and answers())
+        mark = cluster.marks()[WORKER]
+        cluster.lan.set_management(WORKER, False)
+        cluster.nodes[WORKER].wait_for_line("cannot reach the API server while other nodes can", 90, since=mark)
+        place(WORKER)
+        eventually("no node announces", lambda: not answers())
+        eventually("both are in doubt", lambda: states() == ["unknown", "unknown"], 10)
+        cluster.lan.set_management(WORKER, True)
+        eventually("both are up again", lambda: states() == ["up", "up"] and answers(), 90)

@@ -39,8 +39,8 @@ struct Sample {
         onceFailed: [110_002, 110_004, 110_012, 110_017, 110_019, 110_028, 110_042, 110_110])
     static let podsOfFailingDaemons = Sample(first: 120_000, few: 10, many: 50)
     static let rollouts = Sample(
-        first: 170_000, few: 10, many: 50, onceFailed: [170_007, 170_026, 170_030, 170_097, 170_109])
-    static let rolloutsAmongFaults = Sample(first: 180_000, few: 6, many: 25)
+        first: 170_000, few: 10, many: 50, onceFailed: [170_007, 170_023, 170_026, 170_030, 170_041, 170_097, 170_109])
+    static let rolloutsAmongFaults = Sample(first: 180_000, few: 6, many: 25, onceFailed: [180_006])
     static let rescheduling = Sample(first: 230_000, few: 10, many: 50)
 
     // One fault in a healthy cluster.

@@ -92,6 +92,16 @@ import Testing
         #expect(apps.first { $0.name == "Jellyfin" }?.state == state)
     }
 
+    @Test(arguments: [(true, NodeStatus.Health.unknown), (false, .up)])
+    mutating func aStaleOwnerPutsAllServicesOfALocalAddressInDoubt(isLocal: Bool, state: NodeStatus.Health) {
+        home.add("dns-tcp", on: "c", at: "10.0.0.9")
+        home.add("dns-udp", on: "c", at: "10.0.0.9")
+        home.situation.routing.services[meta("dns-udp").key]?.isTrafficLocal = isLocal
+        for index in home.facts.services.indices.suffix(2) { home.facts.services[index].addresses[0].owner = "c" }
+        home.situation.staleNodes = ["c"]
+        #expect(home.look().apps?.filter { $0.name.hasPrefix("D") }.map(\.state) == [state, state])
+    }
+
     @Test mutating func aControllerThatLosesSomeRequestsDoesNotHideADeadBackend() {
         home.place("traefik", on: ["a", "b"])
         home.unplug("b")
