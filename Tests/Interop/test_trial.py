@@ -7,7 +7,8 @@ import shlex
 import time
 from pathlib import Path
 
-from lab import objects
+from lab import objects, phone
+from lab.dhcp import Dnsmasq
 from lab.lan import NODES
 from lab.manual import commands
 from lab.node import lbd_binary
@@ -85,3 +86,32 @@ def test_a_trial_leaves_the_other_apps_alone_and_outlasts_servicelb(tmp_path: Pa
             time.sleep(3)
             assert servicelb.writes.count("traefik") == writes and control.ingress("trial") == [address]
             assert "ForeignStatus" not in [each["reason"] for each in control.events("default")]
+
+
+def test_a_move_while_the_router_gives_no_leases_is_one_alarm_and_one_end(tmp_path: Path) -> None:
+    """Only the leader knows why the Services have no address."""
+    with pod_cluster(tmp_path) as cluster, phone.Receiver(cluster.lan.client) as receiver:
+        control, names = cluster.control, ("traefik", "pihole")
+        cluster.pools("address-pools:\n- {name: home, protocol: layer2, addresses: [dhcp]}\n")
+        for node in cluster.nodes.values():
+            phone.switch_on(node, receiver.url.replace(phone.NAME, receiver.host.address))
+            node.restart()
+        with ServiceLB(control, cluster.lan):
+            eventually("lbd knows of it", lambda: any("lbd.io/lbd" in each["what"] for each in doctor(cluster)))
+            for name in names:
+                cluster.add_service(
+                    name, [cluster.add_pod(name, NODES[1])], type="LoadBalancer", ipFamilyPolicy="SingleStack")
+            # The daemons record the apps' states half a second after a change.
+            time.sleep(3)
+        for name in names:
+            control.api("PATCH", f"{objects.SERVICES}/{name}/status", {"status": {"loadBalancer": {"ingress": None}}})
+        eventually("the alarm", receiver.messages, 90)
+        ids = [[each["id"] for each in node.status()["incidents"]] for node in cluster.nodes.values()]
+        assert ids == [ids[0][:1]] * len(NODES)
+        with Dnsmasq(cluster.lan, tmp_path, "192.168.2.60", "192.168.2.99"):
+            eventually("the end", lambda: len(receiver.messages()) > 1, 180, pause=1)
+            assert all(control.ingress(name) for name in names)
+            # Longer than another node waits for the one that sends.
+            time.sleep(20)
+        alarm, end = receiver.messages()
+        assert "Pihole and Traefik are down" in alarm and "Pihole and Traefik were down" in end

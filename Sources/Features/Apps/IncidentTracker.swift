@@ -32,6 +32,8 @@ struct IncidentTracker: Sendable {
     /// Of the apps and nodes that have ever been up, by their keys in `Availability`.
     var streaks: [String: Streak] = [:]
     private var wasCurrent: Bool = false
+    /// `Inventory.servedByOthers` as of the last review.
+    private var servedByOthers: Set<String> = []
 
     /// Records that the apps and nodes with these keys were up at some earlier time.
     mutating func recordEarlierRuns(of keys: some Sequence<String>) {
@@ -72,6 +74,10 @@ struct IncidentTracker: Sendable {
             let key: String = Availability.key(app: name)
             // Another app has taken the name.
             if streaks[key]?.namespace ?? entry.namespace != entry.namespace { streaks[key] = nil }
+            // It is not new: it has been up, with an address from ServiceLB or MetalLB.
+            if streaks[key] == nil, entry.app.service.map(servedByOthers.contains) == true {
+                streaks[key] = Streak(isUp: true, seconds: elapsedSeconds)
+            }
             updateStreak(key, isUp: entry.isWell)
             streaks[key]?.namespace = entry.namespace
         }
@@ -81,7 +87,7 @@ struct IncidentTracker: Sendable {
         updateMembers(apps, inventory, situation, at: now)
         adoptPeerIncidents(from: situation, apps: apps, at: now)
         for id in open.keys.sorted() { updateProgress(of: id, conditions, apps, situation, at: now) }
-        wasCurrent = situation.isCurrent
+        (wasCurrent, servedByOthers) = (situation.isCurrent, inventory.servedByOthers)
         return removeFinished(situation)
     }
 

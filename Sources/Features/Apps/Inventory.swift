@@ -28,6 +28,8 @@ struct Inventory {
     private(set) var unlisted: [String: Int] = [:]
     /// Whether every app has an entry.
     private(set) var isComplete: Bool = true
+    /// The Services to which another load balancer has given an address, as `NAMESPACE/NAME`. They have no entry.
+    private(set) var servedByOthers: Set<String> = []
     private var links = Links()
     /// The apps of which some entry has opted out, as `NAMESPACE/NAME`.
     private var unmonitored: Set<String> = []
@@ -116,6 +118,8 @@ struct Inventory {
         }
         isComplete = ranked.count <= Self.limit
         // Another load balancer's Service counts only while nobody serves it.
+        servedByOthers = Set(
+            (status.others ?? []).lazy.filter { $0.outage == nil }.map { "\($0.namespace)/\($0.name)" })
         for other in (status.others ?? []).lazy.filter({ $0.outage != nil }).prefix(Self.limit) {
             let shown = Overview.Service(namespace: other.namespace, name: other.name, addresses: [], readyEndpoints: 0)
             add(shown, fault: other.outage.map { faults.fault(of: shown.key, $0) }, isController: true)

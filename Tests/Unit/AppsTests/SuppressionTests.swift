@@ -34,6 +34,16 @@ import Testing
         #expect(home.track("app/Wiki") == ["51 up"] && home.past == [])
     }
 
+    @Test mutating func anAppThatAnotherLoadBalancerHasServedIsNotStarting() {
+        home.facts.others = [.init(namespace: "home", name: "wiki", addresses: ["10.0.0.3"], reason: "")]
+        home.look()
+        home.facts.others = []
+        home.add("wiki", at: "10.0.0.3")
+        home.setReady("wiki", false)
+        #expect(headline() == "Wiki is down" && headline(after: 30) == "Wiki is down")
+        #expect(home.alarms.map(\.start) == [1_000_002])
+    }
+
     @Test mutating func anAppThatRanBeforeARestartIsNotStarting() {
         home.restart(after: 1)
         home.setReady("pihole", false)
