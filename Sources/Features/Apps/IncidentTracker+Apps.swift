@@ -7,14 +7,16 @@ extension IncidentTracker {
     mutating func updateMembers(
         _ apps: [String: Inventory.Entry], _ inventory: Inventory, _ situation: Situation, at now: Int
     ) {
-        let isComplete: Bool = situation.knowsApps && situation.isCurrent && inventory.isComplete
-        if isComplete {
+        let isCurrent: Bool = situation.knowsApps && situation.isCurrent
+        if isCurrent, inventory.isComplete {
             let keys = Set<String>(apps.keys.map(Availability.key(app:)))
             streaks = streaks.filter { keys.contains($0.key) || !$0.key.hasPrefix(Availability.key(app: "")) }
         }
         var memberships: [String: String] = memberships
         for (name, id) in memberships {
-            guard apps[name].map({ $0.isWell || !$0.isMonitored }) ?? isComplete else { continue }
+            guard apps[name].map({ $0.isWell || !$0.isMonitored }) ?? (isCurrent && inventory.listsAllFaults) else {
+                continue
+            }
             open[id]?.progress.members.remove(name)
             memberships[name] = nil
         }

@@ -28,6 +28,8 @@ struct Inventory {
     private(set) var unlisted: [String: Int] = [:]
     /// Whether every app has an entry.
     private(set) var isComplete: Bool = true
+    /// Whether every app with a fault has an entry. Those come first, so an app loses its entry when it recovers.
+    private(set) var listsAllFaults: Bool = true
     /// The Services to which another load balancer has given an address, as `NAMESPACE/NAME`. They have no entry.
     private(set) var servedByOthers: Set<String> = []
     private var links = Links()
@@ -116,7 +118,7 @@ struct Inventory {
             status.moreAppsDown = (status.moreAppsDown ?? 0) + 1
             for id in fault.incidents { unlisted[id, default: 0] += 1 }
         }
-        isComplete = ranked.count <= Self.limit
+        (isComplete, listsAllFaults) = (ranked.count <= Self.limit, failing.count <= Self.limit)
         // Another load balancer's Service counts only while nobody serves it.
         servedByOthers = Set(
             (status.others ?? []).lazy.filter { $0.outage == nil }.map { "\($0.namespace)/\($0.name)" })
@@ -156,7 +158,9 @@ struct Inventory {
             )
         }
         let ranked = (found.filter { $0.fault != nil } + found.filter { $0.fault == nil }).prefix(Self.limit)
-        for (route, controller, targets, _) in ranked {
+        if found.count(where: { $0.fault != nil }) > Self.limit { listsAllFaults = false }
+        for (route, controller, targets, fault) in ranked {
+            if fault != nil, entries.count + targets.count > room { listsAllFaults = false }
             let (key, wantsTiles) = (route.metadata.key, links.wantsTiles(route))
             let isMonitored: Bool = links.isMonitored(route.annotations, of: route.title)
             for (target, fault) in targets.prefix(max(0, room - entries.count)) {

@@ -33,6 +33,21 @@ import Testing
         #expect(home.incidents() == [] && home.past.first?.contains("Old has no known fault now.") == true)
     }
 
+    /// Only the first thousand apps are listed, and those with a fault come first.
+    @Test(arguments: [false, true]) mutating func anAppThatLeavesTheListByRecoveringLetsItEnd(isRoute: Bool) {
+        for name in (0..<1_000).map({ "app\($0)" }) + ["zulu"] {
+            home.add(name, on: "b", at: isRoute ? nil : "10.0.0.3")
+            if isRoute { home.route(name, host: "\(name).lan", ["/": "\(name):80"]) }
+        }
+        home.setReady("zulu", false)
+        home.look()
+        #expect(home.chronicle.tracker.memberships.keys.sorted() == ["Zulu"])
+        home.setReady("zulu", true)
+        #expect(home.look().apps?.contains { $0.name == "Zulu" } == false)
+        home.look(after: 60)
+        #expect(home.chronicle.tracker.open.isEmpty)
+    }
+
     @Test mutating func aBootThatStaysOpenTakesNoLaterFailure() {
         home.boot(after: 60)
         home.setReady("pihole", false)
