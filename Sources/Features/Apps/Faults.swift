@@ -11,8 +11,8 @@ struct Faults {
     private var bypasses: [ObjectKey: [String: NodeStatus.Bypass]] = [:]
     private let booting: Set<String>
     private let staleNodes: Set<String>
-    /// The addresses that only a node with a pod may announce. Empty unless a node is stale.
-    private var localAddresses: Set<String> = []
+    /// The addresses of Services with `externalTrafficPolicy: Local`. Empty unless a node is stale.
+    private var localPolicyAddresses: Set<String> = []
     private let unanswered: Set<String>
     private let hungPods: Set<String>
     private let lacksBGPSession: Bool
@@ -25,7 +25,7 @@ struct Faults {
         staleNodes = situation.isCurrent ? situation.staleNodes.subtracting([situation.nodeName]) : []
         for service in staleNodes.isEmpty ? [] : status.services
         where routing.services[service.key]?.isTrafficLocal == true {
-            localAddresses.formUnion(service.addresses.map(\.address))
+            localPolicyAddresses.formUnion(service.addresses.map(\.address))
         }
         for entry in status.bypasses ?? [] {
             if let key = ObjectKey(entry.service) { bypasses[key, default: [:]][entry.node] = entry }
@@ -147,7 +147,7 @@ struct Faults {
         if let outage = service.outage { return fault(of: key, outage) }
         // A stale node may not know that the pods have moved to it, and then does not announce. That affects all
         // Services that share the address.
-        let local: [Overview.Address] = service.addresses.filter { localAddresses.contains($0.address) }
+        let local: [Overview.Address] = service.addresses.filter { localPolicyAddresses.contains($0.address) }
         if let owner = local.compactMap(\.owner).first(where: staleNodes.contains) {
             return .doubt(
                 .notAnnounced, cause: "node \"\(owner)\" should announce its address, but cannot reach the API server",
