@@ -118,14 +118,15 @@ struct Inventory {
             status.moreAppsDown = (status.moreAppsDown ?? 0) + 1
             for id in fault.incidents { unlisted[id, default: 0] += 1 }
         }
-        (isComplete, listsAllFaults) = (ranked.count <= Self.limit, failing.count <= Self.limit)
         // Another load balancer's Service counts only while nobody serves it.
-        servedByOthers = Set(
-            (status.others ?? []).lazy.filter { $0.outage == nil }.map { "\($0.namespace)/\($0.name)" })
-        for other in (status.others ?? []).lazy.filter({ $0.outage != nil }).prefix(Self.limit) {
+        let unserved: [Overview.Other] = (status.others ?? []).filter { $0.outage != nil }
+        (isComplete, listsAllFaults) = (ranked.count <= Self.limit, max(failing.count, unserved.count) <= Self.limit)
+        for other in unserved.prefix(Self.limit) {
             let shown = Overview.Service(namespace: other.namespace, name: other.name, addresses: [], readyEndpoints: 0)
             add(shown, fault: other.outage.map { faults.fault(of: shown.key, $0) }, isController: true)
         }
+        servedByOthers = Set(
+            (status.others ?? []).lazy.filter { $0.outage == nil }.map { "\($0.namespace)/\($0.name)" })
         return found
     }
 

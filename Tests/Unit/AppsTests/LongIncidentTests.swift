@@ -48,6 +48,25 @@ import Testing
         #expect(home.chronicle.tracker.open.isEmpty)
     }
 
+    @Test(arguments: [false, true]) mutating func anAppThatOtherFailuresPushOffTheListKeepsItOpen(isServed: Bool) {
+        let outage = Overview.Outage(.noAddress, cause: "the pool is full", advice: "")
+        func addFailing(_ name: String) {
+            var other = Overview.Other(namespace: "home", name: name, addresses: [], reason: "")
+            var service = Overview.Service(namespace: "home", name: name, addresses: [], readyEndpoints: 0)
+            (other.outage, service.outage) = (outage, outage)
+            if isServed {
+                home.facts.services.insert(service, at: 0)
+            } else {
+                home.facts.others = [other] + (home.facts.others ?? [])
+            }
+        }
+        addFailing("zulu")
+        home.look()
+        for number in 0..<1_000 { addFailing("app\(number)") }
+        #expect(home.look().apps?.contains { $0.name == "Zulu" } == false)
+        #expect(home.chronicle.tracker.memberships["Zulu"] != nil)
+    }
+
     @Test mutating func aBootThatStaysOpenTakesNoLaterFailure() {
         home.boot(after: 60)
         home.setReady("pihole", false)
