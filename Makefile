@@ -280,7 +280,7 @@ BENCH := LBD_BINARY=$(CURDIR)/$(PACKAGED) LBD_PACKAGE=$(CURDIR)/$(DEB) $(RUN_MOD
 packages-bench:
 	@scripts/install-packages $(BENCH_PACKAGES)
 
-bench: root packages-bench $(PACKAGED) ## figures beside a floor and the last release, into docs/bench.md (BENCH_SERVICES=1000: a smaller cold start; ONLY=bypass, names or outlets)
+bench: root packages-bench $(PACKAGED) ## figures beside a floor and the last release, into docs/bench.md (BENCH_SERVICES=1000: a smaller cold start; ONLY=idle, bgp, bypass, names or outlets)
 	$(BENCH) Bench.commands.bench --docs docs $(ONLY:%=--%)
 
 bench-failover: root packages-bench $(PACKAGED) ## what faults cost, beside the last release and keepalived, into docs/bench.md and docs/failover.svg (METALLB=DIR: also its controller and speaker; TRIALS=100; ONLY=requests, returns, outages, addresses or slow-card; needs micromamba)

@@ -1,9 +1,10 @@
-// The least work for heartbeats: wakes each 80 ms, reads what the others have sent, sends as much to all. The floor for
-// a daemon's idle time.
+// The least work for heartbeats: wakes each 80 ms, decrypts what the others have sent, and encrypts and sends as much to
+// all. The floor for a daemon's idle time.
 // beater INTERFACE
 #include <arpa/inet.h>
 #include <net/if.h>
 #include <netinet/in.h>
+#include <openssl/evp.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,7 +12,22 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-enum { interval_nanoseconds = 80 * 1000 * 1000, port = 7480, beat_length = 68 };
+enum { interval_nanoseconds = 80 * 1000 * 1000, port = 7480 };
+
+// As long as a heartbeat of lbd.
+struct beat {
+    uint8_t version, nonce[12], text[39], tag[16];
+};
+
+// Encrypts or decrypts in place. Returns whether that succeeded, which for decryption means that the tag is right.
+static int crypt_beat(EVP_CIPHER_CTX *cipher, struct beat *beat, int encrypts) {
+    int length;
+    return EVP_CipherInit_ex(cipher, NULL, NULL, NULL, beat->nonce, encrypts) &&
+           EVP_CipherUpdate(cipher, beat->text, &length, beat->text, sizeof beat->text) &&
+           (encrypts || EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_AEAD_SET_TAG, sizeof beat->tag, beat->tag)) &&
+           EVP_CipherFinal_ex(cipher, beat->text, &length) &&
+           (!encrypts || EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_AEAD_GET_TAG, sizeof beat->tag, beat->tag));
+}
 
 static int fail(const char *what) {
     perror(what);
@@ -35,12 +51,19 @@ int main(int count, char **words) {
     int timer = timerfd_create(CLOCK_BOOTTIME, 0);
     struct itimerspec pace = {{0, interval_nanoseconds}, {0, interval_nanoseconds}};
     if (timerfd_settime(timer, 0, &pace, NULL) != 0) return fail("timer");
+    // Nothing here is secret, so the key and the nonce are zeros.
+    static const uint8_t key[32];
+    EVP_CIPHER_CTX *cipher = EVP_CIPHER_CTX_new();
+    if (!EVP_CipherInit_ex(cipher, EVP_aes_256_gcm(), NULL, key, NULL, 1)) return fail("cipher");
     uint64_t times;
     while (read(timer, &times, sizeof times) == sizeof times) {
-        uint8_t beat[beat_length];
-        while (recv(opened, beat, sizeof beat, 0) > 0) continue;
-        memset(beat, 0, sizeof beat);
-        if (sendto(opened, beat, sizeof beat, 0, (struct sockaddr *)&group, sizeof group) < 0) return fail("send");
+        struct beat beat;
+        while (recv(opened, &beat, sizeof beat, 0) > 0) {
+            if (!crypt_beat(cipher, &beat, 0)) return fail("decrypt");
+        }
+        memset(&beat, 0, sizeof beat);
+        if (!crypt_beat(cipher, &beat, 1)) return fail("encrypt");
+        if (sendto(opened, &beat, sizeof beat, 0, (struct sockaddr *)&group, sizeof group) < 0) return fail("send");
     }
     return fail("timer");
 }

@@ -8,7 +8,7 @@ from . import usage
 from .bed import Bed
 from .table import Row
 
-_WINDOW_SECONDS = 20
+_IDLE_SECONDS = 20
 
 
 def rows(bed: Bed, services: int) -> list[Row]:
@@ -18,7 +18,7 @@ def rows(bed: Bed, services: int) -> list[Row]:
         for node in bed.nodes:
             node.write_settings(names=has_names)
             node.restart()
-        found[has_names] += usage.idle(bed, services, _WINDOW_SECONDS)["lbd"]
+        found[has_names] += usage.idle(bed, services, _IDLE_SECONDS)["lbd"]
         named = sum("names" in service for service in bed.nodes[0].status()["services"])
         assert named == (services if has_names else 0), f"{named} Services have names"
     return [

@@ -1,14 +1,17 @@
 """What a daemon costs while nothing happens: memory, and time of a core.
 
 The floor of the memory is one `curl` that holds the same watches open and throws away what they bring: a process with TLS,
-HTTP/2 and nothing to remember. The floor of the time is `beater.c`, the least work that sends heartbeats as often as lbd, on
-the same nodes at the same time.
+HTTP/2 and nothing to remember. The floor of the time is `beater.c`, the least work that exchanges encrypted heartbeats as
+often as lbd, on the same nodes at the same time.
 """
 
 from __future__ import annotations
 
 import contextlib
 import ctypes
+import os
+import random
+import signal
 import statistics
 import subprocess
 import time
@@ -24,11 +27,14 @@ from .progress import say
 from .table import Row
 
 SETTLE_SECONDS = 10
-WINDOW_SECONDS = 60
+WINDOWS = 5
+WINDOW_SECONDS = 30
+"""The period of the gossip's state exchange, so that each window has the same work."""
 TRIM_SECONDS = 100
 """Until freed memory is back with the kernel: a daemon assesses the apps up to 30 s after a change, and trims its heap up
 to 66 s after that."""
-_STEP_SECONDS = 20
+_PAUSE_COUNT = 12
+_PAUSE_SECONDS = 0.065
 _libc = ctypes.CDLL(None)
 
 
@@ -41,31 +47,48 @@ class Usage:
     resident_mb: float
     """The resident set, program text and libraries included, in 10^6 bytes."""
     core_percent: float
-    """Share of a core over the window, user and system."""
+    """Share of a core, user and system: the median of the windows."""
 
 
-def idle(bed: Bed, services: int, window: float = WINDOW_SECONDS) -> dict[str, list[Usage]]:
-    """The use of each daemon, and of the floors, over a window in which nothing happens."""
-    say(f"memory and idle time with {services} Services: {SETTLE_SECONDS} s to settle, then {window:.0f} s")
+def idle(bed: Bed, services: int, seconds: float = WINDOWS * WINDOW_SECONDS) -> dict[str, list[Usage]]:
+    """The use of each daemon, and of the floors, over so many seconds in which nothing happens."""
+    say(f"memory and idle time with {services} Services: {SETTLE_SECONDS} s to settle, then {seconds:.0f} s")
     with _curl(bed) as curl, _beaters(bed) as beaters:
         processes = {"lbd": [node.process for node in bed.nodes], "curl": [curl], "beater": beaters}
         time.sleep(SETTLE_SECONDS)
-        begin = time.monotonic()
-        before = {kind: [cpu_seconds(process.pid) for process in group] for kind, group in processes.items()}
-        while (left := begin + window - time.monotonic()) > 0:
-            time.sleep(min(_STEP_SECONDS, left))
-            say(f"  {min(window, time.monotonic() - begin):.0f} of {window:.0f} s")
-        elapsed = time.monotonic() - begin
+        pids = [process.pid for group in processes.values() for process in group]
+        used = watch(pids, seconds / WINDOWS, daemons=[node.process.pid for node in bed.nodes])
         bed.check_running()
         for floor in (curl, *beaters):
             assert floor.is_running, floor.tail()
-        return {
-            kind: [
-                of(process.pid, 100 * (cpu_seconds(process.pid) - used) / elapsed)
-                for process, used in zip(group, before[kind])
-            ]
-            for kind, group in processes.items()
-        }
+        return {kind: [used[process.pid] for process in group] for kind, group in processes.items()}
+
+
+def watch(pids: list[int], window_seconds: float, daemons: list[int]) -> dict[int, Usage]:
+    """What each process uses, side by side over `WINDOWS` windows. `daemons` are those that run lbd."""
+    percents: dict[int, list[float]] = {pid: [] for pid in pids}
+    for number in range(1, WINDOWS + 1):
+        _shift_heartbeats(daemons)
+        begin, before = time.monotonic(), {pid: cpu_seconds(pid) for pid in pids}
+        time.sleep(window_seconds)
+        elapsed = time.monotonic() - begin
+        for pid in pids:
+            percents[pid].append(100 * (cpu_seconds(pid) - before[pid]) / elapsed)
+        say(f"  window {number} of {WINDOWS}")
+    return {pid: of(pid, statistics.median(values)) for pid, values in percents.items()}
+
+
+def _shift_heartbeats(daemons: list[int]) -> None:
+    """Changes the order in which the daemons wake. One that follows another closely finds the caches warm and takes a
+    third less time, and with equal intervals it would do so in every window. A heartbeat that is over 40 ms late moves
+    the later ones; these pauses are too short to count as a stall."""
+    for pid in daemons * _PAUSE_COUNT:
+        try:
+            os.kill(pid, signal.SIGSTOP)
+            time.sleep(_PAUSE_SECONDS)
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        time.sleep(random.uniform(0.02, 0.1))
 
 
 def rows(usages: dict[str, list[Usage]], services: int, aims: dict[str, str]) -> list[Row]:
@@ -107,8 +130,8 @@ def judging(bed: Bed, services: int) -> Row:
 @contextlib.contextmanager
 def _beaters(bed: Bed) -> Iterator[list[Process]]:
     """One on each node, from `with` to the end of it."""
-    program = bed.folder / "beater"
-    subprocess.run(["cc", "-O2", "-o", str(program), str(Path(__file__).with_name("beater.c"))], check=True)
+    program, source = bed.folder / "beater", Path(__file__).with_name("beater.c")
+    subprocess.run(["cc", "-O2", "-o", str(program), str(source), "-lcrypto"], check=True)
     with contextlib.ExitStack() as stack:
         processes = []
         for node in bed.nodes:

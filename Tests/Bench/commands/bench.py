@@ -51,8 +51,7 @@ def measure(results: Comparison, services: int, package: Path) -> None:
             results.run("speed", bed, lambda: allocation.at_once(bed, count, is_probed=False))
         _measure_bgp(results, bed)
         _measure_most(results, bed, services, one_more)
-    for size in cost.SIZES:
-        results.add(f"{size} idle nodes", cost.rows(size))
+    measure_idle(results)
     measure_names(results)
     results.add("shares", beside(shares.rows(lbd_binary()), shares.rows(released_program())))
     results.add("size", beside(startup.size(package), startup.size(released_binary().with_name("lbd.deb"))))
@@ -133,6 +132,21 @@ def measure_outlets(results: Comparison, services: int) -> None:
         results.run("many Services", bed, rows)
 
 
+def measure_idle(results: Comparison) -> None:
+    """Only the rows of the idle clusters."""
+    for size in cost.SIZES:
+        results.add(f"{size} idle nodes", cost.rows(size))
+
+
+def measure_bgp(results: Comparison) -> None:
+    """Only the rows of BGP, with the memory after a change."""
+    with Bed() as bed:
+        bed.imitate_kube_proxy()
+        bed.start_daemons()
+        bed.services.ensure(FEW)
+        _measure_bgp(results, bed)
+
+
 def measure_names(results: Comparison) -> None:
     """Only the rows of the names."""
     with Bed() as bed:
@@ -162,10 +176,12 @@ def main() -> int:
     parser.add_argument("--json", type=Path, metavar="FILE", help="write the figures and all samples here too")
     parser.add_argument("--docs", type=Path, metavar="FOLDER", help="write bench.md here, after a whole run")
     parser.add_argument("--bypass", action="store_true", help="only the bypass, with BENCH_SERVICES Services")
+    parser.add_argument("--idle", action="store_true", help="only the cost of idle clusters of 3 and 7 nodes")
+    parser.add_argument("--bgp", action="store_true", help="only BGP, and the memory after a change")
     parser.add_argument("--names", action="store_true", help="only the idle cost of names in .local")
     parser.add_argument("--outlets", action="store_true", help="only the status and the page, with as many Services")
     options = parser.parse_args()
-    is_part = options.bypass or options.names or options.outlets
+    is_part = options.bypass or options.idle or options.bgp or options.names or options.outlets
     services = int(os.environ.get("BENCH_SERVICES", "10000"))
     if not FEW <= services <= MOST:
         parser.error(f"BENCH_SERVICES is {services}; it must be from {FEW} to {MOST}")
@@ -180,6 +196,10 @@ def main() -> int:
     try:
         if options.names:
             measure_names(results)
+        elif options.idle:
+            measure_idle(results)
+        elif options.bgp:
+            measure_bgp(results)
         elif options.outlets:
             measure_outlets(results, services)
         elif options.bypass:

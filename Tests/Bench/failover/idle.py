@@ -36,8 +36,8 @@ def _family(pid: int) -> list[int]:
 
 
 def measure() -> list[Sample]:
-    """One minute of each."""
-    say(f"idle: {_SETTLE_SECONDS} s to settle, then {usage.WINDOW_SECONDS} s")
+    """The use of each."""
+    say(f"idle: {_SETTLE_SECONDS} s to settle, then {usage.WINDOWS} windows of {usage.WINDOW_SECONDS} s")
     lbd, metallb = Lbd(), MetalLB() if speakers.directory() else None
     contenders: list[Contender] = [each for each in (lbd, metallb, Keepalived(1), Keepalived(0.1)) if each]
     with contextlib.ExitStack() as stack:
@@ -50,10 +50,7 @@ def measure() -> list[Sample]:
         if metallb:
             nodes[CONTROLLER] = [[metallb.speakers.controller.pid]]
         pids = [pid for families in nodes.values() for family in families for pid in family]
-        begin, before = time.monotonic(), {pid: usage.cpu_seconds(pid) for pid in pids}
-        time.sleep(usage.WINDOW_SECONDS)
-        elapsed = time.monotonic() - begin
-        used = {pid: usage.of(pid, 100 * (usage.cpu_seconds(pid) - before[pid]) / elapsed) for pid in pids}
+        used = usage.watch(pids, usage.WINDOW_SECONDS, daemons=[process.pid for process in lbd.processes.values()])
 
     def mean(families: list[list[int]], figure: str) -> float:
         return statistics.mean(sum(getattr(used[pid], figure) for pid in family) for family in families)
