@@ -17,7 +17,13 @@ public enum Random {
     /// - Throws: `Errno` if the kernel has none.
     public static func bytes(_ count: Int) throws(Errno) -> [UInt8] {
         var bytes = [UInt8](repeatElement(0, count: count))
-        guard getrandom(&bytes, count, 0) == count else { throw Errno.last("get random bytes") }
+        try fill(&bytes)
         return bytes
+    }
+
+    /// The same in place.
+    public static func fill(_ bytes: inout [UInt8]) throws(Errno) {
+        let count = bytes.count
+        guard getrandom(&bytes, count, 0) == count else { throw Errno.last("get random bytes") }
     }
 }

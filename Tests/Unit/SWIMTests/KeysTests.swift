@@ -20,7 +20,7 @@ import Wire
         _ keys: inout Keys, _ strength: Key.Strength, from source: SocketAddress, at now: Instant
     ) throws -> [Message] {
         let bytes = try codec(strength).encode([Self.message], nonce: Self.nonce)
-        return try keys.read(bytes[...], from: source, at: now).messages
+        return try keys.read(bytes, from: source, at: now)
     }
 
     private func keyLength(_ keys: Keys, at now: Instant) -> Int? { key(keys, at: now)?.bytes.count }
@@ -39,12 +39,26 @@ import Wire
         #expect(try read(&keys, .aes128, from: source, at: .zero) == [Self.message])
     }
 
+    @Test(arguments: [true, false]) func aUserMessageInAUsedBufferHasTheSameBytes(isEncrypted: Bool) throws {
+        let codec = isEncrypted ? codec(.aes256) : Codec()
+        var datagram = [UInt8](repeating: 0xFF, count: 100)
+        try codec.encode(user: [1, 2, 3], nonce: ([0] + Self.nonce).dropFirst(), into: &datagram)
+        #expect(datagram == (try codec.encode([.user([1, 2, 3])], nonce: Self.nonce)))
+    }
+
+    @Test func noNonceIsHandedOutTwice() throws {
+        var nonces = Nonces()
+        let all = try (0..<100).map { _ in try nonces.pop() }
+        #expect(Set(all).count == 100)
+        #expect(all.allSatisfy { $0.count == 12 })
+    }
+
     @Test func withoutASecretNothingIsEncryptedAndNothingThatIsIsRead() throws {
         var keys = Keys(nil, accepting: [])
         let source = try address("10.0.0.2:7946")
         let bytes = try keys.sending(to: source.address, at: .zero).encode([Self.message], nonce: Self.nonce)
         #expect(try Codec().decode(bytes[...]).messages == [Self.message])
-        #expect(try keys.read(bytes[...], from: source, at: .zero).messages == [Self.message])
+        #expect(try keys.read(bytes, from: source, at: .zero) == [Self.message])
         #expect(throws: SWIMError.isEncrypted) { try read(&keys, .aes256, from: source, at: .zero) }
     }
 
@@ -77,7 +91,7 @@ import Wire
         let bytes = try codec(.aes128, secret: [1]).encode([Self.message], nonce: Self.nonce)
         let source = try address("10.0.0.2:7946")
         #expect(throws: SWIMError.notDecryptable) {
-            try keys.read(bytes[...], from: source, at: .zero)
+            try keys.read(bytes, from: source, at: .zero)
         }
         #expect(keyLength(keys, at: .zero) == 32)
     }
@@ -87,7 +101,7 @@ import Wire
         var keys = Keys(Self.secret, accepting: [])
         let source = try address("10.0.0.2:7946")
         let bytes = try Codec(keyring: nil).encode([Self.message], nonce: Self.nonce)
-        #expect(throws: SWIMError.notEncrypted) { try keys.read(bytes[...], from: source, at: .zero) }
+        #expect(throws: SWIMError.notEncrypted) { try keys.read(bytes, from: source, at: .zero) }
     }
 
     /// A message that comes byte by byte, with a key of either length.
@@ -130,15 +144,23 @@ import Wire
         let theirs = Key(secret: Self.secret, .aes256)
         #expect(keys.sending(to: source.address, at: .zero).keyring?.primary == theirs)
         #expect(keys.sending(to: other.address, at: .zero).keyring?.primary == Key(secret: [1], .aes256))
-        #expect(keys.sendingToAll(at: .zero).map(\.keyring?.primary) == [Key(secret: [1], .aes256), theirs])
+        #expect(keys.alongsideInUse(at: .zero).map(\.keyring?.primary) == [theirs])
         // Else two that know both would go on with it for ever.
         let later = Instant.zero.advanced(by: .seconds(60))
         #expect(keys.sending(to: source.address, at: later).keyring?.primary == Key(secret: [1], .aes256))
-        #expect(keys.sendingToAll(at: later).count == 1)
+        #expect(keys.alongsideInUse(at: later).isEmpty)
         // A member that uses the first secret gets that at once.
         _ = try read(&keys, .aes256, from: source, at: later)
         let bytes = try codec(.aes256, secret: [1]).encode([Self.message], nonce: Self.nonce)
-        _ = try keys.read(bytes[...], from: source, at: later)
+        _ = try keys.read(bytes, from: source, at: later)
         #expect(keys.sending(to: source.address, at: later).keyring?.primary == Key(secret: [1], .aes256))
+    }
+}
+
+extension Keys {
+    fileprivate mutating func read(_ bytes: [UInt8], from source: SocketAddress, at now: Instant) throws -> [Message] {
+        var plaintext: [UInt8] = [0xFF]
+        try decrypt(bytes[...], from: source, at: now, into: &plaintext)
+        return try Codec.decode(plaintext: plaintext[...]).messages
     }
 }

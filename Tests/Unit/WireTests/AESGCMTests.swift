@@ -44,57 +44,72 @@ import Testing
 
     @Test(arguments: vectors)
     func vectorsHoldBothWays(vector: Vector) throws {
-        let (key, nonce) = (bytes(vector.key), bytes(vector.nonce))
+        let (cipher, nonce) = (AESGCM(key: bytes(vector.key)), bytes(vector.nonce))
         let (plaintext, data) = (bytes(vector.plaintext), bytes(vector.additionalData))
         let sealed = bytes(vector.sealed)
-        #expect(try AESGCM.seal(plaintext, key: key, nonce: nonce, additionalData: data) == sealed)
-        #expect(try AESGCM.open(sealed[...], key: key, nonce: nonce, additionalData: data) == plaintext)
+        #expect(try cipher.sealed(plaintext, nonce: nonce, additionalData: data) == sealed)
+        #expect(try cipher.opened(sealed[...], nonce: nonce, additionalData: data) == plaintext)
     }
 
     @Test func whatWasChangedIsRefused() throws {
-        let (key, nonce) = (Array(repeating: UInt8(1), count: 32), Array(repeating: UInt8(2), count: 12))
-        let sealed = try AESGCM.seal([3, 4, 5], key: key, nonce: nonce, additionalData: [6])
+        let (cipher, nonce) = (AESGCM(key: Array(repeating: 1, count: 32)), Array(repeating: UInt8(2), count: 12))
+        let sealed = try cipher.sealed([3, 4, 5], nonce: nonce, additionalData: [6])
         for index in sealed.indices {
             var changed = sealed
             changed[index] ^= 0x10
             #expect(throws: CryptoError.notAuthentic) {
-                try AESGCM.open(changed[...], key: key, nonce: nonce, additionalData: [6])
+                try cipher.opened(changed[...], nonce: nonce, additionalData: [6])
             }
         }
         for count in 0..<sealed.count {
             #expect(throws: CryptoError.notAuthentic) {
-                try AESGCM.open(sealed.prefix(count), key: key, nonce: nonce, additionalData: [6])
+                try cipher.opened(sealed.prefix(count), nonce: nonce, additionalData: [6])
             }
         }
-        #expect(throws: CryptoError.notAuthentic) { try AESGCM.open(sealed[...], key: key, nonce: nonce) }
+        #expect(throws: CryptoError.notAuthentic) { try cipher.opened(sealed[...], nonce: nonce) }
     }
 
-    /// What was prepared for one key is not used for another, or in the other direction, or after a failure.
-    @Test func keysTakeTurns() throws {
-        let nonce = Array(repeating: UInt8(2), count: 12)
-        var sealed: [[UInt8]: [UInt8]] = [:]
-        for turn in 0..<4 {
-            for number in UInt8(0)..<20 {
-                let key = Array(repeating: number, count: AESGCM.keyLengths[Int(number) % 3])
-                let bytes = try AESGCM.seal([3, 4, 5, number], key: key, nonce: nonce)
-                #expect(sealed[key] == nil || sealed[key] == bytes, "turn \(turn)")
-                sealed[key] = bytes
-                #expect(throws: CryptoError.notAuthentic) {
-                    try AESGCM.open(bytes.dropLast() + [bytes[19] ^ 1], key: key, nonce: nonce)
-                }
-                #expect(try AESGCM.open(bytes[...], key: key, nonce: nonce) == [3, 4, 5, number])
+    /// Nothing is left over from the other direction, or from a failure.
+    @Test(arguments: AESGCM.keyLengths) func aCipherIsUsedAgain(keyLength: Int) throws {
+        let key = Array(repeating: UInt8(1), count: keyLength)
+        let cipher = AESGCM(key: key)
+        for number in UInt8(0)..<4 {
+            let nonce = Array(repeating: number, count: 12)
+            let bytes = try cipher.sealed([3, 4, 5, number], nonce: nonce)
+            #expect(bytes == (try AESGCM(key: key).sealed([3, 4, 5, number], nonce: nonce)))
+            #expect(throws: CryptoError.notAuthentic) { try cipher.opened(bytes.prefix(3), nonce: nonce) }
+            #expect(try cipher.opened(bytes[...], nonce: nonce) == [3, 4, 5, number])
+            #expect(throws: CryptoError.notAuthentic) {
+                try cipher.opened(bytes.dropLast() + [bytes[19] ^ 1], nonce: nonce)
             }
         }
-        #expect(Set(sealed.values).count == 20)
     }
 
     @Test func lengthsAreChecked() {
         #expect(throws: CryptoError.invalidKeyLength(15)) {
-            try AESGCM.seal([], key: Array(repeating: 0, count: 15), nonce: Array(repeating: 0, count: 12))
+            try AESGCM(key: Array(repeating: 0, count: 15)).sealed([], nonce: Array(repeating: 0, count: 12))
         }
         #expect(throws: CryptoError.invalidNonceLength(11)) {
-            try AESGCM.open([], key: Array(repeating: 0, count: 16), nonce: Array(repeating: 0, count: 11))
+            try AESGCM(key: Array(repeating: 0, count: 16)).opened([], nonce: Array(repeating: 0, count: 11))
         }
+    }
+}
+
+extension AESGCM {
+    /// Seals behind a header, which must stay as it is.
+    fileprivate func sealed(_ plaintext: [UInt8], nonce: [UInt8], additionalData: [UInt8] = []) throws -> [UInt8] {
+        var bytes = [0xFF] + plaintext
+        try seal(&bytes, from: 1, nonce: nonce[...], additionalData: additionalData)
+        #expect(bytes.first == 0xFF)
+        return Array(bytes.dropFirst())
+    }
+
+    /// Opens into a buffer that was used before.
+    fileprivate func opened(_ sealed: ArraySlice<UInt8>, nonce: [UInt8], additionalData: [UInt8] = []) throws -> [UInt8]
+    {
+        var plaintext: [UInt8] = [0xFF]
+        try open(sealed, nonce: nonce[...], additionalData: additionalData, into: &plaintext)
+        return plaintext
     }
 }
 

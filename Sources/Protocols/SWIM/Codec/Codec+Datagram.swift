@@ -22,18 +22,33 @@ extension Codec {
         return try keyring.seal(bytes, nonce: nonce, additionalData: [])
     }
 
+    /// Encodes one `Message.user` into `datagram`, whose contents it replaces. This allocates nothing.
+    func encode(user bytes: [UInt8], nonce: ArraySlice<UInt8>, into datagram: inout [UInt8]) throws(SWIMError) {
+        func appendMessage(to plaintext: inout [UInt8]) {
+            plaintext.append(MessageType.user.rawValue)
+            bytes.withUnsafeBytes { plaintext += $0 }
+        }
+        datagram.removeAll(keepingCapacity: true)
+        guard let keyring else { return appendMessage(to: &datagram) }
+        try keyring.seal(nonce: nonce, additionalData: [], appendingTo: &datagram, appendPlaintext: appendMessage)
+    }
+
     /// Reads the messages in `datagram`. If some of several messages cannot be read, the others are returned.
     ///
     /// - Throws: `SWIMError` if nothing can be read, for example because another group sent the datagram or it is
     ///   damaged.
     public func decode(_ datagram: ArraySlice<UInt8>) throws(SWIMError) -> Datagram {
-        var rest = datagram
-        if let keyring {
-            rest = try keyring.open(rest, additionalData: [])[...]
-        } else if Self.looksEncrypted(rest) {
-            throw .isEncrypted
-        }
-        return try Self.decode(plaintext: rest)
+        var plaintext: [UInt8] = []
+        try decrypt(datagram, into: &plaintext)
+        return try Self.decode(plaintext: plaintext[...])
+    }
+
+    /// Replaces the contents of `plaintext` with those of `datagram`, decrypted if there are keys.
+    func decrypt(_ datagram: ArraySlice<UInt8>, into plaintext: inout [UInt8]) throws(SWIMError) {
+        if let keyring { return try keyring.open(datagram, additionalData: [], into: &plaintext) }
+        guard !Self.looksEncrypted(datagram) else { throw .isEncrypted }
+        plaintext.removeAll(keepingCapacity: true)
+        plaintext += datagram
     }
 
     /// Reads a datagram that was not encrypted, or has been decrypted.

@@ -16,15 +16,27 @@ public struct Keyring: Hashable, Sendable {
     }
 
     /// How many bytes encryption adds: its version, the nonce and the tag.
-    static let overheadBytes = 1 + AESGCM.nonceLength + AESGCM.tagLength
+    static var overheadBytes: Int { 1 + AESGCM.nonceLength + AESGCM.tagLength }
 
-    /// Encrypts with the primary key. `nonce` is 12 bytes from a CSPRNG. The result has version 1, which has no
-    /// padding. Only members of the protocol's first version, of 2013, need version 0.
+    /// Encrypts with the primary key. `nonce` is 12 bytes from a CSPRNG.
     func seal(_ plaintext: [UInt8], nonce: [UInt8], additionalData: [UInt8]) throws(SWIMError) -> [UInt8] {
+        var sealed: [UInt8] = []
+        try seal(nonce: nonce[...], additionalData: additionalData, appendingTo: &sealed) { $0 += plaintext }
+        return sealed
+    }
+
+    /// The same in place, for the plaintext that `appendPlaintext` appends. The result has version 1, which has no
+    /// padding. Only members of the protocol's first version, of 2013, need version 0.
+    func seal(
+        nonce: ArraySlice<UInt8>, additionalData: [UInt8], appendingTo bytes: inout [UInt8],
+        appendPlaintext: (inout [UInt8]) -> Void
+    ) throws(SWIMError) {
+        bytes.append(1)
+        nonce.withUnsafeBytes { bytes += $0 }
+        let start = bytes.count
+        appendPlaintext(&bytes)
         do throws(CryptoError) {
-            let sealed = try AESGCM.seal(
-                plaintext, key: primary.bytes, nonce: nonce, additionalData: additionalData)
-            return [1] + nonce + sealed
+            try primary.cipher.seal(&bytes, from: start, nonce: nonce, additionalData: additionalData)
         } catch {
             throw .notEncryptable(error.description)
         }
@@ -32,16 +44,23 @@ public struct Keyring: Hashable, Sendable {
 
     /// Decrypts with the first key that fits. Accepts both versions.
     func open(_ sealed: ArraySlice<UInt8>, additionalData: [UInt8]) throws(SWIMError) -> [UInt8] {
+        var plaintext: [UInt8] = []
+        try open(sealed, additionalData: additionalData, into: &plaintext)
+        return plaintext
+    }
+
+    /// The same into a buffer, whose contents it replaces.
+    func open(_ sealed: ArraySlice<UInt8>, additionalData: [UInt8], into plaintext: inout [UInt8]) throws(SWIMError) {
         guard let version = sealed.first, version <= 1, sealed.count >= Self.overheadBytes else {
             throw .notEncrypted
         }
-        let nonce = Array(sealed.dropFirst().prefix(AESGCM.nonceLength))
-        let ciphertext = sealed.dropFirst(1 + AESGCM.nonceLength)
-        func open(_ key: Key) -> [UInt8]? {
-            try? AESGCM.open(ciphertext, key: key.bytes, nonce: nonce, additionalData: additionalData)
+        let start = sealed.startIndex + 1 + AESGCM.nonceLength
+        let (nonce, ciphertext) = (sealed[sealed.startIndex + 1..<start], sealed[start...])
+        func opens(_ key: Key) -> Bool {
+            (try? key.cipher.open(ciphertext, nonce: nonce, additionalData: additionalData, into: &plaintext)) != nil
         }
-        guard let plaintext = open(primary) ?? others.lazy.compactMap(open).first else { throw .notDecryptable }
-        return version == 1 ? plaintext : try Self.withoutPadding(plaintext)
+        guard opens(primary) || others.contains(where: opens) else { throw .notDecryptable }
+        if version == 0 { plaintext = try Self.withoutPadding(plaintext) }
     }
 
     /// PKCS #7 (RFC 5652 section 6.3), with blocks of 16 bytes.

@@ -47,8 +47,9 @@ struct Keys {
     /// Replaces all keys with those of these secrets. Members that use one of the secrets `alongside` are answered with
     /// it.
     mutating func replace(_ secret: [UInt8]?, accepting others: [[UInt8]], alongside secrets: [[UInt8]] = []) {
-        long = Self.codec(secret, others, .aes256)
-        short = Self.codec(secret, others, .aes128)
+        // Keys that stay keep their ciphers, which are costly to prepare.
+        if case let fresh = Self.codec(secret, others, .aes256), fresh != long { long = fresh }
+        if case let fresh = Self.codec(secret, others, .aes128), fresh != short { short = fresh }
         let fresh = secret == nil ? [] : secrets.map { Self.codec($0, [], .aes256) }
         guard fresh != alongside else { return }
         alongside = fresh
@@ -68,11 +69,10 @@ struct Keys {
         return now < shortUntil ? short : long
     }
 
-    /// The codecs for what is sent to all members at once. With the long key: a member that knows only the short one
-    /// has no use for such messages.
-    func sendingToAll(at now: Instant) -> [Codec] {
-        let numbers = Set(hostsAlongside.values.filter { now < $0.until }.map(\.number))
-        return [long] + numbers.sorted().map { alongside[$0] }
+    /// The codecs besides `long` for what is sent to all members at once. A member that knows only the short key has no
+    /// use for such messages.
+    func alongsideInUse(at now: Instant) -> [Codec] {
+        Set(hostsAlongside.values.filter { now < $0.until }.map(\.number)).sorted().map { alongside[$0] }
     }
 
     /// Remembers which hosts run members of ours.
@@ -80,23 +80,19 @@ struct Keys {
         hostsOfOurs = Set(members.filter { $0.metadata.starts(with: Member.mark) }.map(\.address.address))
     }
 
-    /// Reads a datagram that came from `source`, with the long keys or the short ones.
-    mutating func read(
-        _ bytes: ArraySlice<UInt8>, from source: SocketAddress, at now: Instant
-    ) throws(SWIMError) -> Datagram {
+    /// Decrypts a datagram that came from `source` into `plaintext`, with whichever key fits.
+    mutating func decrypt(
+        _ bytes: ArraySlice<UInt8>, from source: SocketAddress, at now: Instant, into plaintext: inout [UInt8]
+    ) throws(SWIMError) {
         do throws(SWIMError) {
-            let datagram = try long.decode(bytes)
+            try long.decrypt(bytes, into: &plaintext)
             recordKeyUse(.long, by: source, at: now)
-            return datagram
         } catch .notDecryptable {
-            for (number, codec) in alongside.enumerated() {
-                guard let datagram = try? codec.decode(bytes) else { continue }
-                recordKeyUse(.alongside(number), by: source, at: now)
-                return datagram
+            for (number, codec) in alongside.enumerated() where (try? codec.decrypt(bytes, into: &plaintext)) != nil {
+                return recordKeyUse(.alongside(number), by: source, at: now)
             }
-            let datagram = try short.decode(bytes)
+            try short.decrypt(bytes, into: &plaintext)
             recordKeyUse(.short, by: source, at: now)
-            return datagram
         }
     }
 

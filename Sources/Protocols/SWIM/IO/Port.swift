@@ -74,25 +74,17 @@ final class Port {
         }
     }
 
-    /// Sends a datagram, if the port is open.
+    /// Sends a datagram, if the port is open. One for a multicast group leaves by the interface with this index.
     ///
     /// - Throws: `Errno` if the kernel does not take it.
-    func send(_ bytes: [UInt8], to address: SocketAddress) throws(Errno) {
+    func send(_ bytes: [UInt8], to address: SocketAddress, by interfaceIndex: UInt32? = nil) throws(Errno) {
         guard let sockets else { throw Errno(ENOTCONN, "send a datagram to \(address)") }
-        try sockets.datagrams.send(bytes, to: address)
-    }
-
-    /// Sends a datagram to a multicast group by one interface, if the port is open.
-    ///
-    /// - Throws: `Errno` if the kernel does not take it.
-    func send(_ bytes: [UInt8], to group: SocketAddress, by interfaceIndex: UInt32) throws(Errno) {
-        guard let sockets else { throw Errno(ENOTCONN, "send a datagram to \(group)") }
         // Set only when it changes, not for each of the heartbeats that go the same way.
-        if sockets.groupInterface != interfaceIndex {
+        if let interfaceIndex, sockets.groupInterface != interfaceIndex {
             try sockets.datagrams.setMulticastInterface(interfaceIndex)
             sockets.groupInterface = interfaceIndex
         }
-        try sockets.datagrams.send(bytes, to: group)
+        try sockets.datagrams.send(bytes, to: address)
     }
 
     /// Reads what waits, up to a limit. A port that is ready usually has one datagram. Looking for a second one costs

@@ -27,15 +27,17 @@ public final class Transport {
     /// The most hosts in `refused`.
     private static let refusedLimit = 64
 
-    /// How many bytes a nonce of AES-GCM has.
-    private static let nonceBytes = 12
-
     private let loop: Loop
     private var instance: GossipProtocol
     private var rng: PRNG
     private var keys: Keys
-    /// Random bytes for the next nonces, so that a datagram needs no system call for its own.
-    private var nonces: ArraySlice<UInt8> = []
+    private var nonces = Nonces()
+    /// The last direct message that was sent, and the last datagram that was read. They keep their memory for the next.
+    private var outgoing: [UInt8] = []
+    private var plaintext: [UInt8] = []
+    /// Addresses at which the `GossipProtocol` has had a member since it last reported a change. It is not asked for each
+    /// heartbeat.
+    private var knownMembers: [SocketAddress] = []
     private var port: Port?
     private var groupPort: GroupPort?
     private var timer: Timer?
@@ -131,7 +133,10 @@ public final class Transport {
         case .acknowledge(let ack, id: let id): answer(.ack(ack), id: id)
         case .wake(at: let instant): timer?.arm(at: instant)
         case .report(let report):
-            if case .changed = report { keys.learn(instance.members) }
+            if case .changed = report {
+                keys.learn(instance.members)
+                knownMembers = []
+            }
             onReport(report)
         }
     }
@@ -154,38 +159,36 @@ public final class Transport {
 
     /// Sends a message that begins with one of the `directKinds` to a member.
     public func sendDirectly(_ bytes: [UInt8], to address: SocketAddress) {
-        send([.user(bytes)], to: address)
+        send(user: bytes, with: keys.sending(to: address.address, at: loop.now), to: address)
     }
 
     /// Sends a message that begins with one of the `directKinds` to all members on the links of these interfaces.
     public func sendToNetwork(_ bytes: [UInt8], by interfaces: Set<UInt32>) {
         guard groupPort != nil, let local = port?.address else { return }
-        for index in interfaces.sorted() {
-            for codec in keys.sendingToAll(at: loop.now) {
-                do {
-                    let bytes = try codec.encode([.user(bytes)], nonce: popNonce())
-                    try port?.send(bytes, to: SocketAddress(Self.group, port: local.port), by: index)
-                    counters.sent += 1
-                } catch {
-                    counters.sendErrors += 1
-                }
-            }
+        let group = SocketAddress(Self.group, port: local.port)
+        for index in interfaces {
+            send(user: bytes, with: keys.long, to: group, by: index)
+            guard !keys.alongside.isEmpty else { continue }
+            for codec in keys.alongsideInUse(at: loop.now) { send(user: bytes, with: codec, to: group, by: index) }
+        }
+    }
+
+    private func send(user bytes: [UInt8], with codec: Codec, to address: SocketAddress, by interface: UInt32? = nil) {
+        do {
+            try codec.encode(user: bytes, nonce: nonces.pop(), into: &outgoing)
+            try port?.send(outgoing, to: address, by: interface)
+            counters.sent += 1
+        } catch {
+            counters.sendErrors += 1
         }
     }
 
     // MARK: Datagrams
 
-    private func popNonce() throws(Errno) -> [UInt8] {
-        if nonces.isEmpty { nonces = try Random.bytes(Self.nonceBytes * 20)[...] }
-        defer { nonces.removeFirst(Self.nonceBytes) }
-        return Array(nonces.prefix(Self.nonceBytes))
-    }
-
     private func send(_ messages: [Message], to address: SocketAddress) {
         do {
-            let bytes = try keys.sending(to: address.address, at: loop.now).encode(
-                messages, nonce: popNonce())
-            try port?.send(bytes, to: address)
+            let codec = keys.sending(to: address.address, at: loop.now)
+            try port?.send(codec.encode(messages, nonce: Array(nonces.pop())), to: address)
             counters.sent += 1
         } catch {
             counters.sendErrors += 1
@@ -194,25 +197,47 @@ public final class Transport {
 
     private func receive(_ bytes: ArraySlice<UInt8>, from source: SocketAddress, age: Duration = .zero) {
         do throws(SWIMError) {
-            let datagram = try keys.read(bytes, from: source, at: loop.now)
+            try keys.decrypt(bytes, from: source, at: loop.now, into: &plaintext)
+            // Most datagrams are heartbeats, which need no decoder and no memory.
+            guard plaintext.count > 1, plaintext[0] == MessageType.user.rawValue,
+                Self.directKinds.contains(plaintext[1])
+            else { return receive(try Codec.decode(plaintext: plaintext[...]), from: source, age: age) }
             counters.received += 1
-            counters.malformed += UInt64(datagram.errors.count)
-            var messages: [Message] = []
-            for message in datagram.messages {
-                if case .user(let bytes) = message, let kind = bytes.first, Self.directKinds.contains(kind) {
-                    onDirect(bytes, source, age)
-                } else {
-                    messages.append(message)
-                }
-            }
-            // From an address that is no member's, every packet is a sign of life.
-            guard !messages.isEmpty || !instance.hasMember(at: source),
-                admits(source, messages.compactMap { if case .alive(let alive) = $0 { alive } else { nil } })
-            else { return }
-            handle(.received(messages, from: source))
+            plaintext.remove(at: 0)
+            onDirect(plaintext, source, age)
+            if !isMember(at: source) { handle([], from: source) }
         } catch {
             count(error, from: source)
         }
+    }
+
+    private func receive(_ datagram: Datagram, from source: SocketAddress, age: Duration) {
+        counters.received += 1
+        counters.malformed += UInt64(datagram.errors.count)
+        var messages: [Message] = []
+        for message in datagram.messages {
+            if case .user(let bytes) = message, let kind = bytes.first, Self.directKinds.contains(kind) {
+                onDirect(bytes, source, age)
+            } else {
+                messages.append(message)
+            }
+        }
+        if !messages.isEmpty || !isMember(at: source) { handle(messages, from: source) }
+    }
+
+    private func isMember(at address: SocketAddress) -> Bool {
+        guard !knownMembers.contains(address) else { return true }
+        guard instance.hasMember(at: address) else { return false }
+        knownMembers.append(address)
+        return true
+    }
+
+    /// `messages` may be empty: from an address that is no member's, every packet is a sign of life.
+    private func handle(_ messages: [Message], from source: SocketAddress) {
+        guard admits(source, messages.compactMap { if case .alive(let alive) = $0 { alive } else { nil } }) else {
+            return
+        }
+        handle(.received(messages, from: source))
     }
 
     /// The hosts whose packets no key could decrypt since the last call, ascending.
@@ -357,7 +382,7 @@ public final class Transport {
     ) -> [UInt8]? {
         do {
             let codec = usesShortKey ? keys.short : keys.sending(to: peer.address, at: loop.now)
-            let bytes = try codec.encode(message, nonce: popNonce())
+            let bytes = try codec.encode(message, nonce: Array(nonces.pop()))
             counters.sent += 1
             return bytes
         } catch {
