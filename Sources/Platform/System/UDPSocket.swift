@@ -10,8 +10,6 @@ public struct UDPSocket: ~Copyable, Sendable {
         public var count: Int
         /// The sender's address.
         public var source: SocketAddress
-        /// The interface on which the datagram came; 0 if the kernel does not tell it.
-        public var interfaceIndex: UInt32
         /// The TTL or hop limit with which the datagram came; 0 unless `tellHopLimits` was called.
         public var hopLimit: UInt8
         /// How long the datagram waited in the socket, at most one second; zero unless `tellAges` was called.
@@ -39,13 +37,9 @@ public struct UDPSocket: ~Copyable, Sendable {
         if address.address.isMulticast { try opened.set(SOL_SOCKET, SO_REUSEADDR, 1 as Int32, action) }
         try opened.bindInternet(address)
         if !address.address.isMulticast { try opened.set(SOL_SOCKET, SO_REUSEADDR, 1 as Int32, action) }
-        // Otherwise it would receive every group that any socket of this host has joined.
+        // Otherwise it would receive every group that any socket of this host has joined, on any interface.
         try opened.set(Int32(IPPROTO_IP), IP_MULTICAST_ALL, 0 as Int32, action)
-        switch address.address.family {
-        case .ipv4:
-            try opened.set(Int32(IPPROTO_IP), IP_PKTINFO, 1 as Int32, action)
-        case .ipv6:
-            try opened.set(Int32(IPPROTO_IPV6), IPV6_RECVPKTINFO, 1 as Int32, action)
+        if address.address.family == .ipv6 {
             try opened.set(Int32(IPPROTO_IPV6), IPV6_MULTICAST_ALL, 0 as Int32, action)
         }
         self.address = try opened.boundAddress()
@@ -79,7 +73,6 @@ public struct UDPSocket: ~Copyable, Sendable {
     /// - Throws: `Errno` of a datagram that was sent before, such as ECONNREFUSED. The next call goes on.
     public func receive(into buffer: inout [UInt8]) throws(Errno) -> Reception? {
         var source = InternetAddress()
-        var interfaceIndex: UInt32 = 0
         var hopLimit: UInt8 = 0
         var age = Duration.zero
         let count = buffer.withUnsafeMutableBytes { bytes in
@@ -96,7 +89,6 @@ public struct UDPSocket: ~Copyable, Sendable {
                         message.msg_controllen = control.count
                         let count = recvmsg(descriptor.rawValue, &message, 0)
                         if count >= 0 {
-                            interfaceIndex = lbd_interface_index(&message)
                             hopLimit = lbd_hop_limit(&message)
                             age = Self.age(of: &message)
                         }
@@ -110,15 +102,16 @@ public struct UDPSocket: ~Copyable, Sendable {
             throw Errno.last("receive a datagram")
         }
         guard let source = source.socketAddress else { return nil }
-        return Reception(count: count, source: source, interfaceIndex: interfaceIndex, hopLimit: hopLimit, age: age)
+        return Reception(count: count, source: source, hopLimit: hopLimit, age: age)
     }
 
     private static func age(of message: inout msghdr) -> Duration {
         var (arrival, now) = (timespec(), timespec())
         guard lbd_arrival(&message, &arrival) != 0, clock_gettime(CLOCK_REALTIME, &now) == 0 else { return .zero }
-        let age = Duration.seconds(now.tv_sec - arrival.tv_sec) + .nanoseconds(now.tv_nsec - arrival.tv_nsec)
         // The clock may have been set meanwhile.
-        return min(max(age, .zero), .seconds(1))
+        let seconds = min(max(now.tv_sec - arrival.tv_sec, -1), 2)
+        let nanoseconds = Int64(seconds * 1_000_000_000 + now.tv_nsec - arrival.tv_nsec)
+        return Duration(nanoseconds: min(max(nanoseconds, 0), 1_000_000_000))
     }
 
     /// Sends a datagram.

@@ -20,7 +20,7 @@ import Wire
     // MARK: UDP
 
     @Test(arguments: [loopback4, loopback6])
-    func aDatagramComesWithItsSourceAndInterface(_ address: SocketAddress) throws {
+    func aDatagramComesWithItsSource(_ address: SocketAddress) throws {
         let receiver = try UDPSocket(at: address)
         let sender = try UDPSocket(at: address)
         #expect(receiver.address.port != 0)
@@ -31,7 +31,6 @@ import Wire
         let reception = try #require(try receiver.receive(into: &buffer))
         #expect(Array(buffer.prefix(reception.count)) == [1, 2, 3])
         #expect(reception.source == sender.address)
-        #expect(reception.interfaceIndex == Self.loopbackIndex)
     }
 
     @Test func aLongDatagramIsCut() throws {
@@ -82,7 +81,6 @@ import Wire
         let reception = try #require(try receiver.receive(into: &buffer))
         #expect(buffer[0] == 2, "what was sent before is not for this socket")
         #expect(reception.source == sender.address)
-        #expect(reception.interfaceIndex == Self.loopbackIndex)
     }
 
     /// A socket that has joined nothing hears nothing that another of this host has joined, nor a copy of it.

@@ -88,8 +88,6 @@ final class GroupPort {
         for _ in 0..<TransportLimit.datagramsPerTurn {
             guard let socket, let reception = try? socket.datagrams.receive(into: &incoming) else { break }
             isEmpty = false
-            // The socket is bound to the group's address, so it also gets what comes in on other interfaces.
-            guard interfaces.contains(reception.interfaceIndex) else { continue }
             onDatagram(incoming[..<reception.count], reception.source, reception.age)
         }
         guard !isEmpty else { return false }
