@@ -35,9 +35,11 @@ package struct MemberDiscovery {
     /// The interfaces on which multicast is received.
     package private(set) var multicastInterfaces: Set<UInt32> = []
     /// The interfaces on which multicast does not reach all members.
-    private var unicastInterfaces: Set<UInt32> = []
+    private var unicastInterfaces: Set<UInt32> = [] { didSet { updateWhetherMulticastIsEnough() } }
     /// The interfaces on which heartbeats are sent.
-    package var heartbeatInterfaces: Set<UInt32> = []
+    package var heartbeatInterfaces: Set<UInt32> = [] { didSet { updateWhetherMulticastIsEnough() } }
+    /// Whether multicast reaches all members that need this node's heartbeats. If not, each gets them by unicast.
+    package private(set) var isMulticastEnough = true
 
     /// The node `node`, which listens on `port` as all others do, looks for members at the `configured` addresses and
     /// where they were before a boot.
@@ -145,8 +147,9 @@ package struct MemberDiscovery {
 
     // MARK: Direct messages
 
-    /// Whether multicast reaches all members that need this node's heartbeats. If not, each gets them by unicast.
-    package var isMulticastEnough: Bool { heartbeatInterfaces.isDisjoint(with: unicastInterfaces) }
+    private mutating func updateWhetherMulticastIsEnough() {
+        isMulticastEnough = heartbeatInterfaces.isDisjoint(with: unicastInterfaces)
+    }
 
     /// Where to send a direct message for `audience`.
     package func destinations(for audience: Audience, at now: Instant) -> [Destination] {

@@ -21,6 +21,8 @@ final class Gossip {
     private static let maximumJoinDelay = Duration.seconds(10)
     /// How often to check whether the default route has changed, and whether some gossip could not be read.
     private static let tickPeriod = Duration.seconds(10)
+    /// The most `admittedDaemons`. The heartbeats of further ones are checked each time.
+    private static let admittedLimit = 64
     /// How long after a heartbeat this node is not woken for others. It is longer than the heartbeat interval, so a
     /// node that sends heartbeats reads the others when it wakes for its own.
     private static let multicastReadPause = Heartbeat.Timing().interval.scaled(5, over: 4)
@@ -47,6 +49,9 @@ final class Gossip {
     private var clusterSecrets: [[UInt8]]
     private var rendezvous: MemberDiscovery
     private var outsiders: ForeignHosts
+    /// The daemons at the cluster's own addresses whose heartbeats need no further check. Emptied whenever `outsiders`
+    /// or `rendezvous` may have another opinion.
+    private var admittedDaemons: [(instance: UInt64, source: SocketAddress)] = []
     private var kept: SavedGossipState
     private var links: [Link] = []
     /// The InternalIPs of this node's Node. Until they are known, this is the address that the others were given before
@@ -60,7 +65,7 @@ final class Gossip {
         didSet {
             // Not immediately: the message that caused this may have come through the port that is to be closed.
             guard isWithdrawn != oldValue else { return }
-            isPortOutdated = true
+            (isPortOutdated, admittedDaemons) = (true, [])
             timer?.arm(at: loop.now)
         }
     }
@@ -86,6 +91,9 @@ final class Gossip {
     private var heartbeatTimer: EventLoop.Timer?
     /// Events that wait while another is handled: a report may cause the next event immediately.
     private var heartbeatEvents = Mailbox<Heartbeat.Event>()
+    /// These two keep their memory from one heartbeat to the next.
+    private var heartbeatDirectives: [Heartbeat.Directive] = []
+    private var packetWriter = ByteWriter()
     private var rng: PRNG
 
     /// `number` distinguishes this process from earlier and later ones, and `kept` is the gossip state from before the
@@ -129,7 +137,7 @@ final class Gossip {
         heartbeatTimer = try loop.timer(priority: -50) { [unowned self] in
             // Read queued heartbeats first, so that no node is declared dead because of unread ones.
             transport?.receiveMulticast()
-            if heartbeat.hasOverduePeer(at: loop.now) { transport?.receiveAll() }
+            if let due = heartbeat.peerDeadline, due <= loop.now { transport?.receiveAll() }
             runFailureDetector(on: Heartbeat.Event.timer)
         }
         runPeriodicTasks()
@@ -153,6 +161,8 @@ final class Gossip {
 
     /// Handles a change of the Nodes, the Leases or the Secret from the API server.
     func updateSeedsAddressAndSecret(from change: Change) {
+        let addresses = outsiders.clusterAddresses
+        defer { if outsiders.clusterAddresses != addresses { admittedDaemons = [] } }
         for (host, name) in outsiders.recordChangeAndUnblockHosts(change, at: loop.now) {
             if let event = rendezvous.addSeed(forNode: name, at: host) { transport?.handle(event) }
         }
@@ -209,6 +219,10 @@ final class Gossip {
     /// Sends a direct message.
     func sendDatagram(_ bytes: [UInt8], to audience: Audience) {
         guard let transport, !isWithdrawn else { return }
+        // The usual heartbeat needs no list of destinations.
+        if case .network = audience, rendezvous.isMulticastEnough {
+            return transport.sendToNetwork(bytes, by: rendezvous.heartbeatInterfaces)
+        }
         for destination in rendezvous.destinations(for: audience, at: loop.now) {
             switch destination {
             case .links(let interfaces): transport.sendToNetwork(bytes, by: interfaces)
@@ -223,16 +237,22 @@ final class Gossip {
 
     /// Passes an event to the failure detector, and executes its directives.
     func runFailureDetector(on event: Heartbeat.Event) {
-        heartbeatEvents.append(event)
-        while let event = heartbeatEvents.begin() {
-            for directive in heartbeat.handle(event, at: loop.now, using: &rng) {
+        var next = heartbeatEvents.begin(with: event)
+        while let event = next {
+            if !heartbeatDirectives.isEmpty { heartbeatDirectives.removeAll(keepingCapacity: true) }
+            heartbeat.handle(event, at: loop.now, using: &rng, appendingTo: &heartbeatDirectives)
+            for directive in heartbeatDirectives {
                 switch directive {
-                case .send(let packet, to: let audience): sendDatagram(packet.bytes, to: audience)
+                case .send(let packet, to: let audience):
+                    packetWriter.removeAll()
+                    packet.write(to: &packetWriter)
+                    sendDatagram(packetWriter.bytes, to: audience)
                 case .wake(at: let instant): heartbeatTimer?.arm(at: instant)
                 case .report(let report): deliver(.heartbeat(report))
                 }
             }
             heartbeatEvents.end()
+            next = heartbeatEvents.begin()
         }
     }
 
@@ -240,6 +260,9 @@ final class Gossip {
     private func dispatchDirectMessage(_ bytes: [UInt8], from source: SocketAddress, age: Duration) {
         let packet = try? Heartbeat.Packet(bytes)
         if let packet {
+            guard !admittedDaemons.contains(where: { $0.instance == packet.instance && $0.source == source }) else {
+                return runFailureDetector(on: .received(packet, age: age))
+            }
             recordNodeNameClaim(to: packet.sender, by: packet.instance, at: source.address)
             guard packet.sender != node else { return confirmAndReportDuplicateName(packet, from: source) }
         }
@@ -249,6 +272,9 @@ final class Gossip {
             return message.map { onClientMessage($0, source) } ?? deliver(.posted(bytes))
         }
         if let event = rendezvous.recordSenderAddress(packet.sender, at: source) { transport?.handle(event) }
+        if outsiders.clusterAddresses.contains(source.address), admittedDaemons.count < Self.admittedLimit {
+            admittedDaemons.append((packet.instance, source))
+        }
         runFailureDetector(on: .received(packet, age: age))
     }
 
@@ -370,6 +396,7 @@ final class Gossip {
     private func recordAndForwardSWIMReport(_ report: SWIM.Report) {
         // That may be an old address of this very host. Only a reply to `duplicateNames` counts.
         if case .nameTaken = report { return }
+        admittedDaemons = []
         if case .changed(let member) = report, member.name != node, member.status == .alive {
             secrets.markCurrentSecretInUse()
         }

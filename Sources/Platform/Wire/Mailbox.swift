@@ -36,10 +36,20 @@ public struct Mailbox<Event> {
         return waiting[next - 1]
     }
 
+    /// The same as `append` and `begin`, but an event that need not wait is not stored.
+    @inlinable public mutating func begin(with event: Event) -> Event? {
+        guard !isBegun, waiting.isEmpty else {
+            append(event)
+            return begin()
+        }
+        isBegun = true
+        return event
+    }
+
     /// Records that the event from `begin` has been handled.
     @inlinable public mutating func end() {
         isBegun = false
-        guard next == waiting.count else { return }
+        guard next > 0, next == waiting.count else { return }
         waiting.removeAll(keepingCapacity: next <= Self.keptCount)
         next = 0
     }

@@ -16,7 +16,9 @@ extension ByteReader {
         let bytes = try read(Int(length))
         // Each heartbeat has a name, and `String(validating:as:)` is not specialized.
         let name = String(decoding: bytes, as: UTF8.self)
-        guard name.utf8.elementsEqual(bytes) else { throw .malformed(text: name, expected: "a name in UTF-8") }
+        guard bytes.allSatisfy({ $0 < 0x80 }) || name.utf8.elementsEqual(bytes) else {
+            throw .malformed(text: name, expected: "a name in UTF-8")
+        }
         return name
     }
 }
@@ -24,8 +26,11 @@ extension ByteReader {
 extension ByteWriter {
     /// Writes a node's name. It is cut after 253 bytes; Kubernetes allows no longer ones.
     public mutating func write(nodeName name: String) {
-        let bytes = name.utf8.prefix(NodeName.maximumLength)
-        write(UInt8(bytes.count))
-        write(bytes)
+        var name = name
+        name.withUTF8 { all in
+            let bytes = UnsafeRawBufferPointer(start: all.baseAddress, count: min(all.count, NodeName.maximumLength))
+            write(UInt8(bytes.count))
+            write(bytes)
+        }
     }
 }

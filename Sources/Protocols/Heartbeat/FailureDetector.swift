@@ -58,6 +58,8 @@ public struct FailureDetector: Sendable {
     private var probeNumber: UInt32 = 0
     private var unknownSenders: [String: UnknownSender] = [:]
     private var wakeAt: Instant?
+    /// The next time at which a peer must be probed or declared unreachable.
+    package private(set) var peerDeadline: Instant?
 
     /// The node `name`. `instance` is a random number that tells its daemon apart from others.
     public init(name: String, instance: UInt64, timing: Timing = Timing()) {
@@ -75,6 +77,14 @@ public struct FailureDetector: Sendable {
     /// Handles an event and returns what to do about it, in order.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
         var directives: [Directive] = []
+        handle(event, at: now, using: &rng, appendingTo: &directives)
+        return directives
+    }
+
+    /// The same for a caller that reuses the array. A heartbeat that changes nothing then allocates nothing.
+    package mutating func handle(
+        _ event: Event, at now: Instant, using rng: inout PRNG, appendingTo directives: inout [Directive]
+    ) {
         restartTimeoutsIfSelfStalled(at: now, &directives)
         switch event {
         case .claims(let count, let digest):
@@ -87,6 +97,7 @@ public struct FailureDetector: Sendable {
         case .digests(let digests):
             let steady = peers.keys.filter { !mayOwnAddresses($0) }
             self.digests = digests
+            for index in peers.values.indices { peers.values[index].hasExpectedDigest = false }
             // A new owner gets a full timeout: it was just alive, and this node's link may have been down.
             for name in steady where isKnownAddressOwner(name) { peers[name]?.restartTimeout(at: now) }
             monitorOwnersNotYetHeardFrom(at: now)
@@ -99,18 +110,17 @@ public struct FailureDetector: Sendable {
         case .pause(let duration):
             let milliseconds = UInt16(clamping: duration.nanoseconds / 1_000_000)
             // Twice, because no later heartbeat would make up for a lost one.
-            for _ in 0..<2 { directives += broadcastHeartbeat(at: now, pauseMilliseconds: milliseconds) }
+            for _ in 0..<2 { broadcastHeartbeat(at: now, pauseMilliseconds: milliseconds, &directives) }
             nextHeartbeatAt = nil
         case .timer: wakeAt = nil
         }
         sendHeartbeatIfDue(at: now, &directives)
-        var deadline = nextDeadline
-        if let due = deadline, due <= now {
+        updatePeerDeadline()
+        if hasOverduePeer(at: now) {
             for name in peers.keys.sorted() { probeOrFailPeerIfOverdue(name, at: now, using: &rng, &directives) }
-            deadline = nextDeadline
+            updatePeerDeadline()
         }
-        requestNextWakeUp(peerDeadline: deadline, &directives)
-        return directives
+        requestNextWakeUp(&directives)
     }
 
     /// Detects from a late timer that this process was stopped or starved, and restarts all peers' timeouts.
@@ -142,7 +152,7 @@ public struct FailureDetector: Sendable {
 
     private mutating func sendHeartbeatIfDue(at now: Instant, _ directives: inout [Directive]) {
         guard let due = nextHeartbeatAt, due <= now else { return }
-        if !mutations.contains(.sendsNoHeartbeats) { directives += broadcastHeartbeat(at: now) }
+        if !mutations.contains(.sendsNoHeartbeats) { broadcastHeartbeat(at: now, &directives) }
         lastHeartbeatAt = now
         if claimCount == 0, !isSteady { farewellsLeft -= 1 }
         // Counted from when this heartbeat was due, so that small delays do not add up.
@@ -151,10 +161,12 @@ public struct FailureDetector: Sendable {
     }
 
     /// Sends one heartbeat by multicast, and by unicast where needed. A receiver drops a duplicate.
-    private mutating func broadcastHeartbeat(at now: Instant, pauseMilliseconds: UInt16 = 0) -> [Directive] {
+    private mutating func broadcastHeartbeat(
+        at now: Instant, pauseMilliseconds: UInt16 = 0, _ directives: inout [Directive]
+    ) {
         let packet = makeHeartbeat(pauseMilliseconds: pauseMilliseconds)
-        return [.send(packet, to: .network)]
-            + membersWithoutMulticast(at: now).map { .send(packet, to: .unreached($0)) }
+        directives.append(.send(packet, to: .network))
+        for name in membersWithoutMulticast(at: now) { directives.append(.send(packet, to: .unreached(name))) }
     }
 
     /// The members that do not receive this node's multicast, ascending.
@@ -180,8 +192,8 @@ public struct FailureDetector: Sendable {
     private mutating func handlePacket(
         _ packet: Packet, age: Duration, at now: Instant, _ directives: inout [Directive]
     ) {
-        guard packet.sender != name else { return }
         let heardAt = now.advanced(by: .zero - age)
+        guard !recordIfRepeatedHeartbeat(packet, at: heardAt), packet.sender != name else { return }
         if let aloneSince, aloneSince.duration(to: heardAt) > Self.isolationTimeout {
             for name in peers.keys { peers[name]?.excludeGapFromJitter() }
         }
@@ -200,6 +212,9 @@ public struct FailureDetector: Sendable {
         }
         peer.probeRound = nil
         peer.reprobeAt = nil
+        if case .beat(let payload) = packet.body {
+            peer.hasExpectedDigest = payload.digest == digests[packet.sender] ?? 0
+        }
         peers[packet.sender] = peer
         lastPacketAt = max(lastPacketAt ?? heardAt, heardAt)
         if aloneSince != nil {
@@ -226,6 +241,18 @@ public struct FailureDetector: Sendable {
         case .finding(let number, let node, let silence):
             confirmOrClearSuspicion(number, node, silenceMilliseconds: silence, at: now)
         }
+    }
+
+    /// Records a heartbeat that only shows that a healthy peer is still there, and returns whether `packet` is one.
+    /// Nearly all are, so this hashes no name and copies no peer.
+    private mutating func recordIfRepeatedHeartbeat(_ packet: Packet, at heardAt: Instant) -> Bool {
+        guard case .beat(let payload) = packet.body, aloneSince == nil,
+            let index = peers.values.firstIndex(where: { $0.instance == packet.instance }),
+            peers.keys[index] == packet.sender, peers.values[index].isUnchanged(by: payload),
+            peers.values[index].recordPacketIfNewer(packet, at: heardAt)
+        else { return false }
+        lastPacketAt = max(lastPacketAt ?? heardAt, heardAt)
+        return true
     }
 
     /// Monitors the members that are believed to announce addresses but have sent nothing yet: one may fail before
@@ -392,21 +419,20 @@ public struct FailureDetector: Sendable {
     }
 
     /// Whether a timer at `now` would find another node overdue.
-    public func hasOverduePeer(at now: Instant) -> Bool { nextDeadline.map { $0 <= now } ?? false }
+    public func hasOverduePeer(at now: Instant) -> Bool { peerDeadline.map { $0 <= now } ?? false }
 
-    /// The next time at which a peer must be probed or declared unreachable.
-    private var nextDeadline: Instant? {
+    private mutating func updatePeerDeadline() {
         var next: Instant?
         for (name, peer) in peers {
             let deadline = peer.heartbeatDeadline(timing, isOwner: isKnownAddressOwner(name))
             let due = peer.reprobeAt ?? deadline.map { due in max(due, peer.probeRound?.nextDeadline ?? due) }
             if let due { next = min(next ?? due, due) }
         }
-        return next
+        peerDeadline = next
     }
 
-    private mutating func requestNextWakeUp(peerDeadline deadline: Instant?, _ directives: inout [Directive]) {
-        guard let next = deadline.map({ min($0, nextHeartbeatAt ?? $0) }) ?? nextHeartbeatAt, next != wakeAt else {
+    private mutating func requestNextWakeUp(_ directives: inout [Directive]) {
+        guard let next = peerDeadline.map({ min($0, nextHeartbeatAt ?? $0) }) ?? nextHeartbeatAt, next != wakeAt else {
             return
         }
         wakeAt = next

@@ -65,6 +65,12 @@ extension Packet {
     /// The packet's bytes. A name is cut after 253 bytes; Kubernetes allows no longer ones.
     public var bytes: [UInt8] {
         var writer = ByteWriter(capacity: 96)
+        write(to: &writer)
+        return writer.bytes
+    }
+
+    /// Appends the packet's `bytes`.
+    package func write(to writer: inout ByteWriter) {
         writer.write(kind.rawValue)
         writer.write(Self.version)
         writer.write(instance)
@@ -80,7 +86,6 @@ extension Packet {
             writer.write(nodeName: node)
             writer.write(silenceMilliseconds)
         }
-        return writer.bytes
     }
 
     private var kind: Kind {

@@ -22,6 +22,8 @@ struct Peer: Hashable {
     /// When to probe whether it is back. Set only once it has been declared unreachable.
     var reprobeAt: Instant?
     var probeRound: ProbeRound?
+    /// Whether its last heartbeat is known to have the digest of the addresses that it is believed to announce.
+    var hasExpectedDigest = false
 
     /// A node whose daemon is known to run, but has sent nothing yet, or not lately. `former` is its last packet from
     /// before.
@@ -45,6 +47,11 @@ struct Peer: Hashable {
         if case .beat(let payload) = packet.body { recordHeartbeat(payload, at: now) }
         lastSeenAt = max(lastSeenAt, min(now, nextHeartbeatAt ?? now))
         return true
+    }
+
+    /// Whether a heartbeat with this `payload` has no news, and ends no doubt.
+    func isUnchanged(by payload: HeartbeatPayload) -> Bool {
+        payload == lastHeartbeat && hasExpectedDigest && probeRound == nil && !isUnreachable
     }
 
     /// When its next heartbeat is due; nil if none is, or if it is being probed. Another packet stands in only for that

@@ -421,6 +421,11 @@ import Wire
         _ = instance.handle(.digests(["pi2": 5]), at: .zero.advanced(by: .milliseconds(120)), using: &rng)
         #expect(differences("pi2", 4, atMilliseconds: 190, digest: 5) == [])
         #expect(differences("pi2", 5, atMilliseconds: 200, digest: 9) == ["pi2"])
+        for counter in 6...7 as ClosedRange<UInt64> {
+            #expect(differences("pi2", counter, atMilliseconds: 210, digest: 5) == [])
+        }
+        _ = instance.handle(.digests(["pi2": 6]), at: .zero.advanced(by: .milliseconds(220)), using: &rng)
+        #expect(differences("pi2", 8, atMilliseconds: 230, digest: 5) == ["pi2"], "the belief has changed")
     }
 
     /// A node that has just started, and never got a heartbeat from an owner, detects that owner's death as fast as the

@@ -39,7 +39,7 @@ struct ForeignHosts {
     private var nodes: [String: [IPAddress]] = [:]
     private var holders: [String: LeaseHolder] = [:]
     /// The addresses of `nodes` and `holders`.
-    private var clusterAddresses: Set<IPAddress> = []
+    private(set) var clusterAddresses: Set<IPAddress> = []
     private var hosts: [IPAddress: Host]
 
     /// Starts with the hosts that were `kept` from before a boot, and their names.
@@ -57,6 +57,7 @@ struct ForeignHosts {
         case .deleted(.node, let key): nodes[key.name] = nil
         case .upserted(.lease(let lease)):
             guard let name = Balancer.LoadBalancer.node(ofLease: lease.metadata.key) else { return [:] }
+            guard !recordIfRenewal(of: name, lease, at: now) else { return [:] }
             updateNodeLease(name, lease, at: now)
         case .deleted(.lease, let key):
             guard let name = Balancer.LoadBalancer.node(ofLease: key) else { return [:] }
@@ -69,9 +70,16 @@ struct ForeignHosts {
         return admitted.mapValues(\.name)
     }
 
+    /// Records a version of a Lease that lists the same daemon and addresses, and returns whether `lease` is one.
+    private mutating func recordIfRenewal(of name: String, _ lease: Lease, at now: Instant) -> Bool {
+        guard var holder = holders[name], lease.addresses == holder.version.addresses else { return false }
+        if lease != holder.version { (holder.version, holder.seenAt, holder.renewedAt) = (lease, now, now) }
+        holders[name] = holder
+        return true
+    }
+
     private mutating func updateNodeLease(_ name: String, _ lease: Lease, at now: Instant) {
         let old = holders[name]
-        guard lease != old?.version else { return }
         holders[name] = Balancer.LoadBalancer.daemon(inLease: lease).map { daemon, addresses in
             LeaseHolder(
                 daemon: daemon, addresses: addresses, sources: old?.addresses == addresses ? old?.sources ?? [] : [],
