@@ -300,10 +300,15 @@ public struct Client: Sendable {
     }
 
     private mutating func updateWake() {
-        let instants =
-            reflectors.compactMap(\.deadline) + writes.values.map(\.deadline)
-            + [probe?.sentAt.advanced(by: Limit.probe), probeDeadline, survey?.deadline].compactMap { $0 }
-        let wake = instants.min()
+        var wake: Instant?
+        func consider(_ deadline: Instant?) {
+            if let deadline { wake = min(wake ?? deadline, deadline) }
+        }
+        for index in reflectors.indices { consider(reflectors[index].deadline) }
+        for write in writes.values { consider(write.deadline) }
+        consider(probe?.sentAt.advanced(by: Limit.probe))
+        consider(probeDeadline)
+        consider(survey?.deadline)
         guard wake != lastWake else { return }
         lastWake = wake
         outbox.append(.wake(at: wake))

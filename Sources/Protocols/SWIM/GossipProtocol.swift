@@ -275,14 +275,23 @@ public struct GossipProtocol: Sendable {
     /// When the next part has something to do. A part that is due and did nothing just now waits for something other
     /// than time.
     private func nextDeadline(after now: Instant) -> Instant? {
-        var deadlines = [
-            relays.nextDeadline, probe?.deadline, nextTick, exchanges.nextDeadline, seeds.nextDeadline,
-        ]
-        if !isLeaving { deadlines += [lost.nextDeadline, nextRepair] }
-        if let departure, !departure.isOver { deadlines.append(departure.deadline) }
-        if !queue.isEmpty, !list.isAlone { deadlines.append(nextGossip) }
-        deadlines += suspicions.values.map(\.deadline)
-        return deadlines.compactMap { $0 }.filter { $0 > now }.min()
+        var next: Instant?
+        func consider(_ deadline: Instant?) {
+            if let deadline, deadline > now { next = min(next ?? deadline, deadline) }
+        }
+        consider(relays.nextDeadline)
+        consider(probe?.deadline)
+        consider(nextTick)
+        consider(exchanges.nextDeadline)
+        consider(seeds.nextDeadline)
+        if !isLeaving {
+            consider(lost.nextDeadline)
+            consider(nextRepair)
+        }
+        if let departure, !departure.isOver { consider(departure.deadline) }
+        if !queue.isEmpty, !list.isAlone { consider(nextGossip) }
+        for suspicion in suspicions.values { consider(suspicion.deadline) }
+        return next
     }
 }
 

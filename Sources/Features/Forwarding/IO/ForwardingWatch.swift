@@ -18,6 +18,7 @@ package final class ForwardingWatch: Feature {
     ]
 
     private unowned let host: any FeatureHost
+    private let nodeName: String
     private let worker: Worker
     private let table = KernelTable(Observer.tableName, isOwned: false)
     /// For the readings; nil on a kernel without netfilter.
@@ -39,7 +40,7 @@ package final class ForwardingWatch: Feature {
 
     /// Does nothing until kube-proxy is healthy.
     package init(host: any FeatureHost) throws(Errno) {
-        self.host = host
+        (self.host, nodeName) = (host, host.view.nodeName)
         worker = try Worker(loop: host.loop)
         timer = try host.loop.timer(slack: Self.slack) { [unowned self] in poll() }
     }
@@ -50,7 +51,7 @@ package final class ForwardingWatch: Feature {
         if !changes.isDisjoint(with: Self.parts) { isOutdated = true }
         if changes.contains(.kubeProxy) { isProxyHealthy = host.view.isKubeProxyHealthy }
         guard isProxyHealthy, instance == nil else { return }
-        instance = DataPathChecker(nodeName: host.view.nodeName)
+        instance = DataPathChecker(nodeName: nodeName)
         timer?.arm(at: host.loop.now)
     }
 
@@ -115,7 +116,7 @@ package final class ForwardingWatch: Feature {
     private func read() {
         timer?.arm(at: host.loop.now.advanced(by: DataPathChecker.period))
         guard let targets = instance?.targets,
-            var reading = try? Kernel.read(targets, nodeName: host.view.nodeName, uplinks: uplinks, tables)
+            var reading = try? Kernel.read(targets, nodeName: nodeName, uplinks: uplinks, tables)
         else { return }
         (reading.isProxyHealthy, reading.outcomes) = (isProxyHealthy, attempts.compactMapValues(\.outcome))
         (reading.translations, translations, attempts) = (translations, [:], [:])
@@ -160,7 +161,7 @@ package final class ForwardingWatch: Feature {
             case .warn(let symptom):
                 host.report.warn(symptom.warning, .clientsUnanswered)
                 guard let service = symptom.service else { continue }
-                let text = "on node \"\(host.view.nodeName)\": \(symptom.warning)"
+                let text = "on node \"\(nodeName)\": \(symptom.warning)"
                 host.reportToBalancer(.warning(about: service, reason: "NoReplies", message: text))
             case .deleteUntranslated(let addresses):
                 guard !isDeleting else { continue }

@@ -73,7 +73,8 @@ extension NFTables {
         _ type: nf_tables_msg_types, _ family: AddressFamily, flags: Int32 = 0,
         payload: (UnsafeMutablePointer<nlmsghdr>?) -> Void, read: (UnsafePointer<nlmsghdr>) -> Void
     ) throws(Errno) {
-        var buffer = [UInt8](repeating: 0, count: Self.datagramBytes)
+        // Not cleared: most answers fill a hundredth of it, and several are read every other second.
+        var buffer = [UInt8](unsafeUninitializedCapacity: Self.datagramBytes) { $1 = Self.datagramBytes }
         let length = buffer.withUnsafeMutableBytes { bytes in
             let header = nftnl_nlmsg_build_hdr(
                 bytes.baseAddress?.assumingMemoryBound(to: CChar.self), UInt16(type.rawValue),

@@ -28,6 +28,7 @@ struct Relays {
 
     /// Removes and returns the relays that got no answer in time, in the order in which they began.
     mutating func drainExpired(at now: Instant) -> [Relay] {
+        guard !bySequence.isEmpty else { return [] }
         let expired = bySequence.filter { $0.value.deadline <= now }.sorted {
             ($0.value.deadline, $0.key) < ($1.value.deadline, $1.key)
         }

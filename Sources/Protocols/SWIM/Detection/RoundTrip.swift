@@ -1,3 +1,5 @@
+internal import Wire
+
 /// What is known about the link to a member: its round-trip time, smoothed as in TCP (RFC 6298 section 2), and its
 /// losses.
 struct RoundTrip {
@@ -20,8 +22,8 @@ struct RoundTrip {
     mutating func measured(_ duration: Duration) {
         if let old = smoothed {
             let deviation = duration < old ? old - duration : duration - old
-            variation = (variation * 3 + deviation) / 4
-            smoothed = (old * 7 + duration) / 8
+            variation = (variation.scaled(3) + deviation).scaled(1, over: 4)
+            smoothed = (old.scaled(7) + duration).scaled(1, over: 8)
         } else {
             smoothed = duration
             variation = duration / 2
@@ -37,8 +39,9 @@ struct RoundTrip {
     /// The factor by which the times of `timing` are stretched for this member.
     func stretch(_ timing: Timing) -> Double {
         guard timing.maximumStretch > 1 else { return 1 }
-        let expected = (smoothed ?? .zero) + variation * 4
-        return min(max(1, expected / timing.probeTimeout) * (1 + excess), timing.maximumStretch)
+        let expected = (smoothed ?? .zero) + variation.scaled(4)
+        let slowness = expected > timing.probeTimeout ? expected / timing.probeTimeout : 1
+        return min(slowness * (1 + excess), timing.maximumStretch)
     }
 
     /// Updates the mean factor at the end of a probe. Returns it, rounded down, if it is worth reporting: if it is

@@ -34,6 +34,7 @@ struct Exchanges {
 
     /// Removes and returns the exchanges whose end the shell has never reported.
     mutating func drainExpired(at now: Instant) -> [Purpose] {
+        guard !byID.isEmpty else { return [] }
         let expired = byID.filter { $0.value.deadline <= now }.sorted { $0.key < $1.key }
         for (id, _) in expired { byID[id] = nil }
         return expired.map(\.value.purpose)
