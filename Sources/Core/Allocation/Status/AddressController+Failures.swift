@@ -26,21 +26,26 @@ extension AddressController {
     /// A Service, what it has, and what it asks for; nil if that is not valid.
     private typealias Case = (service: Service, assignment: AssignmentState, request: Request?)
 
-    /// The status of each Service that lbd serves, ascending. `waitTime` says how long one has been without an address.
-    package func assignmentStatuses(
-        waitTime: (ObjectKey) -> Duration?, _ state: ObservedState, _ nodes: ClusterMembership, at now: Instant
-    ) -> [AssignmentStatus] {
-        let cases = state.cluster.services.keys.sorted().compactMap { key -> Case? in
-            guard let service = state.cluster.services[key], serves(service) else { return nil }
-            return (service, allocator.assignmentState(of: service), try? service.parsedRequest(in: pools).get())
+    /// What `transform` makes of the status of each Service that lbd serves, ascending. `waitTime` says how long one has
+    /// been without an address.
+    package func mapAssignmentStatuses<Result>(
+        waitTime: (ObjectKey) -> Duration?, _ state: ObservedState, _ nodes: ClusterMembership, at now: Instant,
+        _ transform: (AssignmentStatus) -> Result
+    ) -> [Result] {
+        // Only positions are collected: copies of thousands of Services would take megabytes.
+        let services = state.cluster.services
+        let positions = services.indices.filter { serves(services[$0].value) }
+            .sorted { services[$0].key < services[$1].key }
+        // Most Services have what they ask for. Only the others get a trial decision.
+        var open: [Service] = []
+        for position in state.lifecycle.isCurrent && !isLeader ? positions : [] {
+            let service = services[position].value
+            if !holdsRequestedAddressesAlone(makeCase(service)) { open.append(service) }
         }
-        // Most Services have what they ask for, and there may be thousands. Only the others get a trial decision.
-        let open =
-            state.lifecycle.isCurrent || isLeader
-            ? cases.filter { !holdsRequestedAddressesAlone($0) }.map(\.service) : []
         let failures = allocator.allocationFailures(for: open, at: now)
         let isMetalLBAnnouncing = isMetalLBAnnouncingOutsideGossip(state, nodes)
-        return cases.map { one in
+        return positions.map { position in
+            let one = makeCase(services[position].value)
             let isNew = waitTime(one.service.metadata.key) ?? Self.assignmentTime < Self.assignmentTime
             var failure = failures[one.service.metadata.key]
             // Only the leader knows that it leaves a status to another controller. On the other nodes the trial ends
@@ -55,10 +60,15 @@ extension AddressController {
                 unassignedOutage(
                     of: one.service, failure, problem: $0, isNew: isNew, isMetalLBAnnouncing: isMetalLBAnnouncing)
             }
-            return AssignmentStatus(
-                service: one.service, assigned: one.assignment.assigned, problem: problem, outage: outage,
-                warning: one.service.ignoredSettingWarnings(for: one.request).first)
+            return transform(
+                AssignmentStatus(
+                    service: one.service, assigned: one.assignment.assigned, problem: problem, outage: outage,
+                    warning: one.service.ignoredSettingWarnings(for: one.request).first))
         }
+    }
+
+    private func makeCase(_ service: Service) -> Case {
+        (service, allocator.assignmentState(of: service), try? service.parsedRequest(in: pools).get())
     }
 
     private func serves(_ service: Service) -> Bool {

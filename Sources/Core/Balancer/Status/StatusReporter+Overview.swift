@@ -14,7 +14,7 @@ extension StatusReporter {
         let services =
             state.lifecycle.isOffline
             ? lastKnownServiceOverviews(at: now)
-            : allocation.assignmentStatuses(waitTime: waitTime, state, nodes, at: now).map {
+            : allocation.mapAssignmentStatuses(waitTime: waitTime, state, nodes, at: now) {
                 serviceOverview($0, loads: loads, at: now)
             }
         return Overview(
