@@ -27,6 +27,20 @@ extension LoadBalancer {
         return state.cluster.services[service.metadata.key] == service && !layer2.awaitsViewConfirmation
     }
 
+    /// Whether `event` may be no more than the renewal of a daemon's or the leader's Lease, while all is well. Most
+    /// events of an idle cluster are.
+    func isLeaseRenewalWhileHealthy(_ event: Event) -> Bool {
+        guard lastStatus?.problems.isEmpty == true, state.lifecycle.phase == .current, nodes.freshness.isCurrent else {
+            return false
+        }
+        switch event {
+        case .change(.upserted(.lease(let lease))):
+            return lease.metadata.key.name == Lease.leaderName || lease.metadata.key.name.hasPrefix(Lease.nodePrefix)
+        case .wrote(let id, .done): return [.controllerLease, .nodeLease].contains(api.outbox.purpose(of: id))
+        default: return false
+        }
+    }
+
     /// Hands `event` to the parts that it concerns.
     mutating func dispatch(_ event: Event, in turn: inout Turn) {
         switch event {

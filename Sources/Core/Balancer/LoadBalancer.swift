@@ -19,7 +19,7 @@ public struct LoadBalancer: Sendable {
     var coverage = ServiceCoverage()
     var resourceStatuses = ResourceStatusWriter()
 
-    private var lastStatus: StatusLine?
+    private(set) var lastStatus: StatusLine?
     /// When the timer is set to fire.
     var wakeAt: Instant?
 
@@ -51,8 +51,14 @@ public struct LoadBalancer: Sendable {
         // These come first: the process may have been paused while the event waited.
         allocation.stepDownIfRenewalOverdue(in: &turn)
         if let wakeAt { resyncIfPausedTooLong(wakeAt.duration(to: now), in: &turn) }
-        let canWait = canDeferWork(after: event, at: now)
+        var canWait = canDeferWork(after: event, at: now)
+        let isRenewal = isLeaseRenewalWhileHealthy(event)
         dispatch(event, in: &turn)
+        // A renewal that has changed nothing else only moves deadlines.
+        if isRenewal, turn.isEmpty, case let deadlines = deadlines, deadlines.allSatisfy({ $0 > now }) {
+            setWakeTimer(toEarliestOf: deadlines, in: &turn)
+            canWait = true
+        }
         if canWait { api.sendQueuedEvents(in: &turn) } else if !state.lifecycle.hasEnded { runDueWork(in: &turn) }
         if wasLeader, !allocation.isLeader, !state.lifecycle.isLeaving { allocation.clearLeaderState(in: &turn) }
         if !canWait, !state.lifecycle.hasEnded { emitStatusAndSetWakeTimer(in: &turn) }
@@ -123,13 +129,21 @@ public struct LoadBalancer: Sendable {
             lastStatus = status
             turn.emit(.status(status.text))
         }
-        let deadlines = [
+        setWakeTimer(toEarliestOf: deadlines, in: &turn)
+    }
+
+    /// The times at which some part has something to do.
+    private var deadlines: [Instant] {
+        [
             state.nextDeadlines, api.nextDeadlines, nodes.nextDeadlines, allocation.nextDeadlines(state, api.outbox),
             layer2.nextDeadlines, [store.nextDeadline, coverage.unserved.reviewDue, resourceStatuses.nextDeadline],
-        ]
+        ].joined().compactMap { $0 }
+    }
+
+    private mutating func setWakeTimer(toEarliestOf deadlines: [Instant], in turn: inout Turn) {
         var next: Instant?
         // What is overdue and still undone waits for an event, not for time.
-        for case let deadline? in deadlines.joined() where deadline > turn.now { next = .earlier(next, deadline) }
+        for deadline in deadlines where deadline > turn.now { next = .earlier(next, deadline) }
         guard next != wakeAt else { return }
         wakeAt = next
         if let next { turn.emit(.wake(at: next)) }

@@ -20,6 +20,11 @@ package struct Turn {
         self.rng = rng
     }
 
+    /// Whether nothing was emitted, changed or marked so far.
+    package var isEmpty: Bool {
+        directives.isEmpty && changes.isEmpty && events.isEmpty && marked.isEmpty && !areAllMarked && !areNodesMarked
+    }
+
     // MARK: Output
 
     /// Queues a directive for the shell, which executes them in order.

@@ -91,7 +91,8 @@ extension ClusterMembership {
     package mutating func applyLeaseChange(_ change: Change, _ state: ObservedState, in turn: inout Turn) {
         switch change {
         case .upserted(.lease(let lease)):
-            daemonLeases.storeLeaseAndExpireStale(lease, in: &turn)
+            daemonLeases.storeLeaseAndExpireStale(
+                lease, isInGossip: { [hosts] in hosts.evidence(about: $0)?.status == .alive }, in: &turn)
             recordDuplicateNameFromLease(in: lease, state, at: turn.now)
         case .deleted(.lease, let key):
             // It may not be possible to create it again, as when its namespace is being deleted.

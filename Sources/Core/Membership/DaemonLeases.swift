@@ -28,6 +28,8 @@ struct DaemonLeases {
         var isExpired = false
         var attributes: NodeAttributes
         var version: AttributesVersion?
+
+        var duration: Duration { .seconds(min(max(lease.durationSeconds, 1), 3_600)) }
     }
 
     private let nodeName: String
@@ -87,9 +89,12 @@ struct DaemonLeases {
     // MARK: Watch events
 
     /// Handles a created or changed Lease. Any Lease, also one that is no node's, shows that the watch works.
-    mutating func storeLeaseAndExpireStale(_ lease: Lease, in turn: inout Turn) {
+    /// `isInGossip` says whether the gossip calls another node alive.
+    mutating func storeLeaseAndExpireStale(_ lease: Lease, isInGossip: (String) -> Bool, in turn: inout Turn) {
         recordWatchActivity(at: turn.now)
-        if let name = memberName(ofLease: lease.metadata.key) { storeLease(of: name, lease, in: &turn) }
+        if let name = memberName(ofLease: lease.metadata.key) {
+            storeLease(of: name, lease, isInGossip: isInGossip(name), in: &turn)
+        }
         expireStaleLeases(in: &turn)
     }
 
@@ -101,31 +106,32 @@ struct DaemonLeases {
         lastWatchEventAt = now
     }
 
-    private mutating func storeLease(of name: String, _ lease: Lease, in turn: inout Turn) {
+    private mutating func storeLease(of name: String, _ lease: Lease, isInGossip: Bool, in turn: inout Turn) {
         let old = members[name]
         if let old, lease.metadata.isOlder(than: old.lease.metadata) || lease == old.lease { return }
         let text = lease.addresses ?? ""
+        let same = old?.lease.addresses == lease.addresses ? old : nil
         let writtenAfter = turn.now < gap.caughtUpAt ? gap.start : turn.now
         members[name] = Member(
             lease: lease, changedAt: turn.now, renewedAt: old == nil ? nil : turn.now,
-            writtenAfter: old == nil ? nil : writtenAfter, attributes: NodeAttributes(text),
-            version: AttributesVersion(inAnnotation: text))
-        // Even a mere renewal matters: it shows that a node lives whose gossip does not reach this one.
-        turn.markEligibleNodesStale()
+            writtenAfter: old == nil ? nil : writtenAfter, attributes: same?.attributes ?? NodeAttributes(text),
+            version: same?.version ?? AttributesVersion(inAnnotation: text))
+        // A mere renewal shows that a node lives, which is news only if its gossip does not reach this one.
+        if same?.isExpired != false || !isInGossip { turn.markEligibleNodesStale() }
         if old?.isExpired ?? true { turn.log(.notice, .peerAlive, "node \"\(name)\" is alive", node: name) }
     }
 
     /// Marks as expired the Leases that were not renewed in time while others were.
     private mutating func expireStaleLeases(in turn: inout Turn) {
         guard isWatchLive, let lastWatchEventAt else { return }
-        for (name, member) in members.sorted(by: { $0.key < $1.key }) where !member.isExpired {
-            let limit = Duration.seconds(min(max(member.lease.durationSeconds, 1), 3_600))
-            guard member.changedAt.duration(to: lastWatchEventAt) > limit else { continue }
+        let stale = members.filter { !$1.isExpired && $1.changedAt.duration(to: lastWatchEventAt) > $1.duration }
+        for (name, member) in stale.sorted(by: { $0.key < $1.key }) {
             members[name]?.isExpired = true
             turn.markEligibleNodesStale()
             turn.log(
                 .warning, .peerDead,
-                "node \"\(name)\" is dead: its Lease was not renewed for \(limit.components.seconds) s", node: name)
+                "node \"\(name)\" is dead: its Lease was not renewed for \(member.duration.components.seconds) s",
+                node: name)
         }
     }
 

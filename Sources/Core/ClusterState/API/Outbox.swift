@@ -86,6 +86,9 @@ package struct Outbox: Sendable {
         return id
     }
 
+    /// What the write `id` is for; nil if it is not in flight.
+    package func purpose(of id: WriteID) -> RequestPurpose? { inFlight[id]?.purpose }
+
     /// Removes and returns the write `id`, which has ended; nil if it was not in flight.
     mutating func removeInFlightWrite(_ id: WriteID) -> InFlightWrite? {
         guard let sent = inFlight.removeValue(forKey: id) else { return nil }
