@@ -46,7 +46,7 @@ enum Symptom: Hashable, Comparable, Sendable {
     /// The Services whose clients it may have hit on the node `nodeName`. The kernel's records name only the pod, which
     /// several Services may share.
     func services(in targets: Targets, nodeName: String) -> Set<ObjectKey> {
-        if case .untranslated(let address) = self { return targets.services[address] ?? [] }
+        if case .untranslated(let address) = self { return targets.services(at: address) }
         let pods: [IPAddress: Targets.Pod] = targets.pods.filter { _, pod in
             switch self {
             case .unreachable(let path): pod.path == path
@@ -54,7 +54,7 @@ enum Symptom: Hashable, Comparable, Sendable {
             default: pod.service == service && pod.path.node == nodeName
             }
         }
-        return Set(pods.keys.flatMap { targets.services[$0] ?? [] })
+        return Set(pods.keys.flatMap(targets.services(of:)))
     }
 
     private static func policyCure(for service: ObjectKey) -> String {

@@ -38,8 +38,10 @@ struct Targets: Sendable {
     var frontends: Set<Frontend> = []
     /// The pods behind them.
     var pods: [IPAddress: Pod] = [:]
-    /// All Services of each of the `addresses` and the `pods`.
-    var services: [IPAddress: Set<ObjectKey>] = [:]
+    /// Each of the `addresses` with each of its Services. Sets of Services would take megabytes for thousands.
+    private var served: [(address: IPAddress, service: ObjectKey)] = []
+    /// For each of the `pods`, the positions of its Services in `served`.
+    private var positions: [IPAddress: [Int32]] = [:]
     /// The TCP ports of those of the `pods` that are on this node.
     var ownPorts: [IPAddress: Set<UInt16>] = [:]
     /// One pod of each path, to look its route up and to try it.
@@ -50,6 +52,14 @@ struct Targets: Sendable {
     var clusterIPs: [SocketAddress] = []
     /// A port that firewalls between the nodes allow, to try a path.
     var gossipPort: UInt16 = 0
+
+    /// All Services of one of the `addresses`.
+    func services(at address: IPAddress) -> Set<ObjectKey> {
+        Set(served.filter { $0.address == address }.map(\.service))
+    }
+
+    /// All Services of one of the `pods`.
+    func services(of pod: IPAddress) -> [ObjectKey] { (positions[pod] ?? []).map { served[Int($0)].service } }
 
     /// The paths to those of the `addresses` that are pods.
     func paths(to addresses: Set<IPAddress>) -> Set<Path> { Set(addresses.compactMap { pods[$0]?.path }) }
@@ -79,7 +89,9 @@ extension Targets {
                             hosts[nodeName]?.contains(pod) != true
                         else { continue }
                         addresses.insert(address)
-                        self.services[address, default: []].insert(service.metadata.key)
+                        if served.last?.address != address || served.last?.service != service.metadata.key {
+                            served.append((address, service.metadata.key))
+                        }
                         guard let node = endpoint.nodeName, liveNodes.contains(node) else { continue }
                         hasPod = true
                         guard !hostAddresses.contains(pod) else { continue }
@@ -96,9 +108,10 @@ extension Targets {
         ownPod = own.compactMap { $0.address.flatMap { IPAddress($0) } }.filter { !hostAddresses.contains($0) }.min()
     }
 
+    /// Adds a pod of `service`, which is the last of `served`.
     private mutating func add(_ pod: IPAddress, on path: Path, for service: ObjectKey) {
         pods[pod] = Pod(path: path, service: min(pods[pod]?.service ?? service, service))
-        services[pod, default: []].insert(service)
+        positions[pod, default: []].append(Int32(clamping: served.count - 1))
         if samples[path] != nil || samples.count < Self.pathLimit { samples[path] = min(samples[path] ?? pod, pod) }
     }
 

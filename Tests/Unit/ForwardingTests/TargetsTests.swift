@@ -49,6 +49,22 @@ import Wire
         #expect(cluster.targets.pods == [Cluster.ownPod: pod])
     }
 
+    @Test func sharedAddressesAndPodsHaveAllTheirServices() {
+        let (other, keys) = (ip("192.168.2.201"), ["a", "b", "c"].map { ObjectKey(namespace: "default", name: $0) })
+        let services = zip(keys, [Cluster.address, Cluster.address, other]).map {
+            Service(metadata: ObjectMeta(key: $0), ingress: [.ip("\($1)")])
+        }
+        let slices = zip(keys, [cluster.endpoints, [cluster.endpoints[0]], [cluster.endpoints[1]]]).map {
+            EndpointSlice(metadata: ObjectMeta(key: $0), serviceName: $0.name, endpoints: $1)
+        }
+        let targets = Targets(
+            services, slices: EndpointSlices(slices), hosts: [:], liveNodes: ["a", "b"], nodeName: "a", gossipPort: 1)
+        #expect(targets.services(at: Cluster.address) == [keys[0], keys[1]])
+        #expect(targets.services(at: other) == [keys[2]])
+        #expect(targets.services(of: Cluster.ownPod) == [keys[0], keys[1]])
+        #expect(targets.services(of: Cluster.farPod) == [keys[0], keys[2]])
+    }
+
     @Test mutating func anotherProxysServiceIsLeftOut() {
         cluster.service.labels[Proxying.proxyLabel] = "other"
         #expect(cluster.targets.addresses.isEmpty)
