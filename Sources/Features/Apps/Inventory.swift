@@ -4,14 +4,18 @@ import Reporting
 
 /// The apps of a cluster, each with its name, its link and its fault.
 struct Inventory {
-    /// One way to reach an app.
-    struct Entry {
-        var app: NodeStatus.App
-        var namespace: String
-        var fault: Fault?
-        var isMonitored: Bool = true
+    /// One way to reach an app. It is a class because it is large, and a review puts it into several collections.
+    final class Entry {
+        fileprivate(set) var app: NodeStatus.App
+        let namespace: String
+        let fault: Fault?
+        fileprivate(set) var isMonitored: Bool = true
         /// Whether the evidence is current.
-        var isCurrent: Bool
+        let isCurrent: Bool
+
+        init(app: NodeStatus.App, namespace: String, fault: Fault?, isCurrent: Bool) {
+            (self.app, self.namespace, self.fault, self.isCurrent) = (app, namespace, fault, isCurrent)
+        }
 
         /// Whether it is up, as far as lbd can ever tell.
         var isWell: Bool { app.state == .up || isCurrent && fault?.isStanding == true }
