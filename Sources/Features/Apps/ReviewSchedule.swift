@@ -5,7 +5,7 @@ import Wire
 struct ReviewSchedule {
     /// The parts of the cluster view that a review depends on.
     static let parts: Set<ViewPart> = [.phase, .services, .endpoints, .routes, .nodes, .liveNodes, .hosts, .announced]
-    /// How long a change waits for the others of the same event, so that no review delays a failover.
+    /// How long a change waits at least for the others of the same event, so that no review delays a failover.
     private static let delay: Duration = .milliseconds(500)
     /// The rest after a review, for each Service and route in it: about a hundred times what a PC needs for one. So
     /// the reviews slow down no burst of changes, and no failover, in a large cluster.
@@ -22,6 +22,8 @@ struct ReviewSchedule {
     /// When the next review is to begin; nil while one is being made.
     private(set) var dueAt: Instant?
     private var isOutdated: Bool = false
+    /// How long a change waits. A failover of thousands of addresses takes seconds.
+    private var wait: Duration = Self.delay
     /// No review begins before this.
     private var restsUntil: Instant
     private var changedAt: Instant
@@ -32,7 +34,7 @@ struct ReviewSchedule {
     /// Something has changed.
     mutating func markOutdated(at now: Instant) {
         (isOutdated, changedAt) = (true, now)
-        dueAt = dueAt.map { min($0, max(now.advanced(by: Self.delay), restsUntil)) }
+        dueAt = dueAt.map { min($0, max(now.advanced(by: wait), restsUntil)) }
     }
 
     /// A review begins. Returns whether it is to write the file even if nothing has changed.
@@ -43,7 +45,8 @@ struct ReviewSchedule {
 
     /// The `review` is done.
     mutating func finish(_ review: Review, at now: Instant) {
-        restsUntil = now.advanced(by: min(Self.restPerObject.scaled(Int64(review.objectCount)), Self.longestRest))
+        let rest: Duration = min(Self.restPerObject.scaled(Int64(review.objectCount)), Self.longestRest)
+        (restsUntil, wait) = (now.advanced(by: rest), max(Self.delay, rest.scaled(1, over: 10)))
         if review.hasNews { changedAt = now }
         if review.bytes != nil { savedAt = now }
         let isSettling: Bool = !review.isCalm && changedAt.duration(to: now) < Self.settlingTime
