@@ -51,7 +51,7 @@ final class Gossip {
     private var outsiders: ForeignHosts
     /// The daemons at the cluster's own addresses whose heartbeats need no further check. Emptied whenever `outsiders`
     /// or `rendezvous` may have another opinion.
-    private var admittedDaemons: [(instance: UInt64, source: SocketAddress)] = []
+    private var admittedDaemons: [(name: String, instance: UInt64, source: SocketAddress)] = []
     private var kept: SavedGossipState
     private var links: [Link] = []
     /// The InternalIPs of this node's Node. Until they are known, this is the address that the others were given before
@@ -258,11 +258,10 @@ final class Gossip {
 
     /// Handles a direct message that came from `source` and waited for `age`.
     private func dispatchDirectMessage(_ bytes: [UInt8], from source: SocketAddress, age: Duration) {
-        let packet = try? Heartbeat.Packet(bytes)
+        let admitted = admittedDaemons.first { $0.source == source }
+        let packet = try? Heartbeat.Packet(bytes, likelySender: admitted?.name)
         if let packet {
-            guard !admittedDaemons.contains(where: { $0.instance == packet.instance && $0.source == source }) else {
-                return runFailureDetector(on: .received(packet, age: age))
-            }
+            if admitted?.instance == packet.instance { return runFailureDetector(on: .received(packet, age: age)) }
             recordNodeNameClaim(to: packet.sender, by: packet.instance, at: source.address)
             guard packet.sender != node else { return confirmAndReportDuplicateName(packet, from: source) }
         }
@@ -272,8 +271,9 @@ final class Gossip {
             return message.map { onClientMessage($0, source) } ?? deliver(.posted(bytes))
         }
         if let event = rendezvous.recordSenderAddress(packet.sender, at: source) { transport?.handle(event) }
+        admittedDaemons.removeAll { $0.source == source }
         if outsiders.clusterAddresses.contains(source.address), admittedDaemons.count < Self.admittedLimit {
-            admittedDaemons.append((packet.instance, source))
+            admittedDaemons.append((packet.sender, packet.instance, source))
         }
         runFailureDetector(on: .received(packet, age: age))
     }

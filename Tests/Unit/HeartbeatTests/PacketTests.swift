@@ -44,6 +44,11 @@ import Wire
         #expect(try Packet(bytes) == packet)
     }
 
+    @Test(arguments: literal, ["pi1", "pi", "pi11", "pi2", "a"])
+    func aLikelySenderDoesNotChangeTheResult(literal: (packet: Packet, bytes: [UInt8]), name: String) throws {
+        #expect(try Packet(literal.bytes, likelySender: name) == literal.packet)
+    }
+
     @Test(arguments: literal) func aTruncatedOrOverlongPacketIsRefused(packet: Packet, bytes: [UInt8]) {
         for count in bytes.indices {
             #expect(throws: WireError.self) { try Packet(Array(bytes[..<count])) }
