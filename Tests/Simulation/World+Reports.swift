@@ -141,10 +141,15 @@ extension World {
     }
 
     private mutating func review(_ shell: ReporterShell, of daemon: Daemon) {
-        guard let (status, situation) = facts(of: daemon) else { return }
+        guard let (status, situation) = self.facts(of: daemon) else { return }
         let moment = moment(of: daemon, shell)
+        let facts: StatusBuilder = { isIncluded in
+            var facts = status
+            facts.services = status.services.filter(isIncluded)
+            return facts
+        }
         let review = Review(
-            after: shell.chronicle, of: status, in: situation, at: moment, isSaveDue: shell.schedule.begin(at: now))
+            after: shell.chronicle, of: facts, in: situation, at: moment, isSaveDue: shell.schedule.begin(at: now))
         (shell.chronicle, shell.unsaved) = (review.chronicle, review.bytes ?? shell.unsaved)
         shell.schedule.finish(review, at: now)
         shell.exchange.markRead()

@@ -166,7 +166,7 @@ package final class Daemon: FeatureHost {
     /// A closure that builds the whole status, and the availability history of the apps and nodes.
     private var fullStatusBuilder: @Sendable () -> (status: NodeStatus, past: Availability) {
         { [facts = baseStatusBuilder, account = apps?.account] in
-            var status = facts()
+            var status = facts { _ in true }
             let past = account?(&status) ?? Availability()
             return (status, past)
         }
@@ -174,15 +174,16 @@ package final class Daemon: FeatureHost {
 
     /// A closure that builds the input of `fullStatusBuilder`. It works on a copy: with thousands of Services it takes
     /// too long for the loop.
-    private var baseStatusBuilder: @Sendable () -> NodeStatus {
+    private var baseStatusBuilder: StatusBuilder {
         let (node, hasCluster) = (configuration.node, configuration.kubernetes.isEnabled)
         let (balancer, loads, now) = (balancer, network?.announcer.loads ?? [:], loop.now)
         let (problems, lastError, page) = (report.problemTexts, report.lastError, report.page)
         let (placement, traffic, peers) = (network?.placementStatus, gossip?.traffic, bgpSessions?.statuses ?? [])
         let parts = features.map(\.statusPart)
-        return {
+        return { isIncluded in
+            let overview = balancer.overview(at: now, loads: loads, including: isIncluded)
             var status = NodeStatus(
-                node: node, hasCluster: hasCluster, overview: balancer.overview(at: now, loads: loads),
+                node: node, hasCluster: hasCluster, overview: overview,
                 shellProblems: problems, lastError: lastError, placement: placement, gossipTraffic: traffic,
                 peers: peers, page: page)
             // Without the setting there is no feature to say so.

@@ -20,11 +20,9 @@ struct Account {
         _ status: inout NodeStatus, in situation: Situation, tracker: inout IncidentTracker, elapsedSeconds: Int,
         nowSeconds now: Int
     ) {
-        var situation: Situation = situation
-        if status.awaitsOwnPods { situation.booting.insert(situation.nodeName) }
-        let remembered: [String] = tracker.servers + tracker.open.values.compactMap(\.incident.node)
-        conditions = situation.conditions(members: status.members, remembered: remembered)
-        faults = Faults(status, situation, conditions: conditions)
+        let situation: Situation = situation.withOwnBoot(from: status)
+        faults = Faults(status, situation, tracker: tracker)
+        conditions = faults.conditions
         inventory = Inventory(&status, situation, faults)
         let finished: [OpenIncident] = tracker.update(
             conditions: conditions, inventory: inventory, in: situation, elapsedSeconds: elapsedSeconds, at: now)

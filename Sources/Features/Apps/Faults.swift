@@ -6,7 +6,8 @@ import Wire
 /// Finds the present fault of a Service or a route.
 struct Faults {
     private let routing: Routing
-    private let conditions: [String: NodeCondition]
+    /// The condition of each node.
+    let conditions: [String: NodeCondition]
     /// What the bypass does about each Service's pods on each failed node.
     private var bypasses: [ObjectKey: [String: NodeStatus.Bypass]] = [:]
     private let booting: Set<String>
@@ -19,8 +20,14 @@ struct Faults {
     /// Whether no node and no pod has a problem, so that the pods of thousands of Services need no check.
     let isCalm: Bool
 
-    init(_ status: NodeStatus, _ situation: Situation, conditions: [String: NodeCondition]) {
-        (routing, self.conditions) = (situation.routing, conditions)
+    /// Whether even a Service that `looksWell` may have a fault.
+    var mayAffectAnyService: Bool { !isCalm || lacksBGPSession }
+
+    /// The `tracker` remembers the nodes while there is no list of them.
+    init(_ status: NodeStatus, _ situation: Situation, tracker: IncidentTracker) {
+        let remembered: [String] = tracker.servers + tracker.open.values.compactMap(\.incident.node)
+        conditions = situation.conditions(members: status.members, remembered: remembered)
+        routing = situation.routing
         (booting, unanswered, hungPods) = (situation.booting, status.unansweredServices, status.hungPods)
         staleNodes = situation.isCurrent ? situation.staleNodes.subtracting([situation.nodeName]) : []
         for service in staleNodes.isEmpty ? [] : status.services
@@ -134,8 +141,7 @@ struct Faults {
 
     /// The fault of a LoadBalancer Service. Its `outage` is what the Balancer has found about its address.
     func of(_ service: Overview.Service) -> Fault? {
-        let isAnnounced: Bool = service.addresses.contains { $0.owner != nil || !$0.advertisers.isEmpty }
-        guard service.outage != nil || !isCalm || lacksBGPSession || !isAnnounced else { return nil }
+        guard mayAffectAnyService || !service.looksWell else { return nil }
         let key: ObjectKey = service.key
         let kind: Overview.Outage.Kind? = service.outage.flatMap { .init(rawValue: $0.kind) }
         let hasAddress: Bool = service.outage.map { !$0.isDown && kind == .notAnnounced } ?? true
@@ -153,7 +159,7 @@ struct Faults {
                 .notAnnounced, cause: "node \"\(owner)\" should announce its address, but cannot reach the API server",
                 advice: "Run this on that node:", command: "sudo lbd doctor")
         }
-        guard isAnnounced else {
+        guard service.isAnnounced else {
             return .doubt(
                 .notAnnounced, cause: service.problem ?? "lbd knows of no node that announces its address",
                 advice: "If that lasts, run lbd doctor on another node.")
@@ -289,4 +295,7 @@ extension WebRoute {
 
 extension Overview.Service {
     var key: ObjectKey { ObjectKey(namespace: namespace, name: name) }
+    var isAnnounced: Bool { addresses.contains { $0.owner != nil || !$0.advertisers.isEmpty } }
+    /// Whether the Balancer has found nothing wrong with it.
+    var looksWell: Bool { outage == nil && isAnnounced }
 }

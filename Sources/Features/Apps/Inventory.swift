@@ -22,7 +22,7 @@ struct Inventory {
     }
 
     /// The most entries of Services and of routes, and the most routes in a status.
-    private static let limit: Int = 1_000
+    static let limit: Int = 1_000
     /// The most backends of a route in a status, and the most notes.
     private static let listLimit: Int = 20
 

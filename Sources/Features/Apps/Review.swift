@@ -1,5 +1,9 @@
+import Model
 import Reporting
 import Wire
+
+/// Makes the status of the daemon's other parts, with only the Services that its argument accepts.
+package typealias StatusBuilder = @Sendable (_ isIncluded: (Overview.Service) -> Bool) -> NodeStatus
 
 /// One account that the daemon keeps, and what is to be done about it.
 struct Review: Sendable {
@@ -26,13 +30,25 @@ struct Review: Sendable {
     var objectCount: Int
 
     init(
-        after old: Chronicle, of facts: NodeStatus, in situation: Situation, at moment: Chronicle.Moment,
+        after old: Chronicle, of facts: StatusBuilder, in situation: Situation, at moment: Chronicle.Moment,
         isSaveDue: Bool
     ) {
-        var status = facts
+        // Thousands of Services would take megabytes. Of those that look well, the inventory lists only the first, and
+        // one more shows it that there are more.
+        var wellCount: Int = 0
+        var status: NodeStatus = facts { service in
+            if service.looksWell { wellCount += 1 }
+            return !service.looksWell || wellCount <= Inventory.limit + 1
+        }
+        var omittedCount: Int = max(0, wellCount - Inventory.limit - 1)
+        if omittedCount > 0,
+            Faults(status, situation.withOwnBoot(from: status), tracker: old.tracker).mayAffectAnyService
+        {
+            (status, omittedCount) = (facts { _ in true }, 0)
+        }
         chronicle = old
         let over: [Incident] = chronicle.update(&status, in: situation, at: moment)
-        objectCount = status.services.count + (status.routes?.count ?? 0)
+        objectCount = status.services.count + omittedCount + (status.routes?.count ?? 0)
         let (before, after) = (old.tracker, chronicle.tracker)
         hasNews =
             chronicle.availability != old.availability || after.servers != before.servers

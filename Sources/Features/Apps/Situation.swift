@@ -64,6 +64,13 @@ struct Situation: Sendable {
             })
     }
 
+    /// The same with this node among the `booting` ones, if its `status` says so.
+    func withOwnBoot(from status: NodeStatus) -> Situation {
+        var situation: Situation = self
+        if status.awaitsOwnPods { situation.booting.insert(nodeName) }
+        return situation
+    }
+
     /// The condition of each node. `members` have a Lease of lbd. The `remembered` nodes count while there is no list.
     func conditions(members: [Overview.Member], remembered: [String]) -> [String: NodeCondition] {
         let others: [String] = hasCluster && isListed ? Array(nodes.keys) : Array(hosts.keys) + remembered

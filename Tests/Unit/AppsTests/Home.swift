@@ -61,6 +61,14 @@ struct Home {
         situation.routing.routes.update(ingress)
     }
 
+    var statusBuilder: StatusBuilder {
+        { [facts] isIncluded in
+            var status = facts
+            status.services = facts.services.filter(isIncluded)
+            return status
+        }
+    }
+
     mutating func unplug(_ node: String) { situation.hosts[node] = HostState(.silent, .unreachable) }
     mutating func plug(_ node: String) { situation.hosts[node] = HostState(.alive, .reachable) }
 

@@ -126,6 +126,19 @@ import Wire
         #expect(status.apps?.count == 1_000 && status.appsDown == "1100 apps are down" && status.incidents?.count == 1)
     }
 
+    /// A review leaves out Services that look well, and a status does not.
+    @Test(arguments: ["nothing", "an app", "a node"]) mutating func aReviewOfManyServicesMissesNothing(failure: String)
+    {
+        for number in 0..<1_100 { home.add("a\(number)", on: "a", at: "10.1.0.1") }
+        home.add("last", on: "b", at: "10.1.0.2")
+        if failure == "an app" { home.setReady("last", false) } else if failure == "a node" { home.unplug("b") }
+        let review = Review(
+            after: home.chronicle, of: home.statusBuilder, in: home.situation, at: home.moment, isSaveDue: true)
+        home.look(after: 0)
+        #expect(review.bytes == home.chronicle.bytes(seenAt: home.moment.seconds) && review.objectCount == 1_102)
+        #expect(review.chronicle.tracker.open.values.flatMap(\.affected) == (failure == "nothing" ? [] : ["Last"]))
+    }
+
     @Test(arguments: [("Established", NodeStatus.Health.up), ("Active", .unknown)])
     mutating func aBGPServiceIsUpOnlyWithASession(session: String, state: NodeStatus.Health) throws {
         home.facts.services[0].addresses = [.init(address: "10.0.0.1", advertisers: ["a", "b"], interfaces: [])]

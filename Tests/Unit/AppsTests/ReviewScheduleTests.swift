@@ -8,7 +8,7 @@ import Wire
     func aReviewWaitsForTheFailoverOfALargeCluster(objectCount: Int, waitMilliseconds: Int) {
         let home = Home()
         var review = Review(
-            after: home.chronicle, of: home.facts, in: home.situation, at: home.moment, isSaveDue: false)
+            after: home.chronicle, of: home.statusBuilder, in: home.situation, at: home.moment, isSaveDue: false)
         review.objectCount = objectCount
         var schedule = ReviewSchedule(at: .zero)
         _ = schedule.begin(at: .zero)

@@ -26,11 +26,11 @@ extension AddressController {
     /// A Service, what it has, and what it asks for; nil if that is not valid.
     private typealias Case = (service: Service, assignment: AssignmentState, request: Request?)
 
-    /// What `transform` makes of the status of each Service that lbd serves, ascending. `waitTime` says how long one has
-    /// been without an address.
-    package func mapAssignmentStatuses<Result>(
+    /// What `transform` makes of the status of each Service that lbd serves, ascending, without the nils. `waitTime`
+    /// says how long one has been without an address.
+    package func compactMapAssignmentStatuses<Result>(
         waitTime: (ObjectKey) -> Duration?, _ state: ObservedState, _ nodes: ClusterMembership, at now: Instant,
-        _ transform: (AssignmentStatus) -> Result
+        _ transform: (AssignmentStatus) -> Result?
     ) -> [Result] {
         // Only positions are collected: copies of thousands of Services would take megabytes.
         let services = state.cluster.services
@@ -44,7 +44,7 @@ extension AddressController {
         }
         let failures = allocator.allocationFailures(for: open, at: now)
         let isMetalLBAnnouncing = isMetalLBAnnouncingOutsideGossip(state, nodes)
-        return positions.map { position in
+        func status(at position: [ObjectKey: Service].Index) -> AssignmentStatus {
             let one = makeCase(services[position].value)
             let isNew = waitTime(one.service.metadata.key) ?? Self.assignmentTime < Self.assignmentTime
             var failure = failures[one.service.metadata.key]
@@ -60,11 +60,15 @@ extension AddressController {
                 unassignedOutage(
                     of: one.service, failure, problem: $0, isNew: isNew, isMetalLBAnnouncing: isMetalLBAnnouncing)
             }
-            return transform(
-                AssignmentStatus(
-                    service: one.service, assigned: one.assignment.assigned, problem: problem, outage: outage,
-                    warning: one.service.ignoredSettingWarnings(for: one.request).first))
+            return AssignmentStatus(
+                service: one.service, assigned: one.assignment.assigned, problem: problem, outage: outage,
+                warning: one.service.ignoredSettingWarnings(for: one.request).first)
         }
+        // An array that grows would take up to three times its size.
+        var results: [Result] = []
+        results.reserveCapacity(positions.count)
+        for position in positions { if let result = transform(status(at: position)) { results.append(result) } }
+        return results
     }
 
     private func makeCase(_ service: Service) -> Case {

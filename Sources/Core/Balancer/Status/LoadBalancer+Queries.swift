@@ -13,7 +13,15 @@ extension LoadBalancer {
     /// The state at `now`. Goes through all Services, so it is made only on request. `loads` say how many clients each
     /// node of a share has.
     public func overview(at now: Instant, loads: [IPAddress: [MACAddress: Int]] = [:]) -> Overview {
-        reporter.overview(api, waitingSince: coverage.unserved.waitingSince, loads: loads, at: now)
+        overview(at: now, loads: loads) { _ in true }
+    }
+
+    /// The same with only the Services that `isIncluded` accepts. It is asked in their order.
+    package func overview(
+        at now: Instant, loads: [IPAddress: [MACAddress: Int]], including isIncluded: (Overview.Service) -> Bool
+    ) -> Overview {
+        reporter.overview(
+            api, waitingSince: coverage.unserved.waitingSince, loads: loads, at: now, including: isIncluded)
     }
 
     /// The cluster as the features see it now.

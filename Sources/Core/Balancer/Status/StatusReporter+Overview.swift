@@ -8,14 +8,16 @@ import Wire
 extension StatusReporter {
     /// `waitingSince` has the Services without an address, and `loads` the number of clients of each share node.
     func overview(
-        _ api: APIClient, waitingSince: [ObjectKey: Instant], loads: [IPAddress: [MACAddress: Int]], at now: Instant
+        _ api: APIClient, waitingSince: [ObjectKey: Instant], loads: [IPAddress: [MACAddress: Int]], at now: Instant,
+        including isIncluded: (Overview.Service) -> Bool
     ) -> Overview {
         let waitTime = { (key: ObjectKey) in waitingSince[key]?.duration(to: now) }
         let services =
             state.lifecycle.isOffline
-            ? lastKnownServiceOverviews(at: now)
-            : allocation.mapAssignmentStatuses(waitTime: waitTime, state, nodes, at: now) {
-                serviceOverview($0, loads: loads, at: now)
+            ? lastKnownServiceOverviews(at: now).filter(isIncluded)
+            : allocation.compactMapAssignmentStatuses(waitTime: waitTime, state, nodes, at: now) {
+                let service = serviceOverview($0, loads: loads, at: now)
+                return isIncluded(service) ? service : nil
             }
         return Overview(
             leader: allocation.leader, hostAddresses: hostAddressOverviews(at: now), services: services,

@@ -14,7 +14,7 @@ package final class AppReporter: Feature {
 
     private unowned let host: any FeatureHost
     private let hasCluster: Bool
-    private let facts: () -> @Sendable () -> NodeStatus
+    private let facts: () -> StatusBuilder
     private let worker: Worker
     private let startedAt: Instant
     private var chronicle: Chronicle
@@ -26,9 +26,7 @@ package final class AppReporter: Feature {
     }
 
     /// A reporter on the cluster that `host` sees. `facts` makes the status of the daemon's other parts.
-    package init(host: any FeatureHost, hasCluster: Bool, facts: @escaping () -> @Sendable () -> NodeStatus)
-        throws(Errno)
-    {
+    package init(host: any FeatureHost, hasCluster: Bool, facts: @escaping () -> StatusBuilder) throws(Errno) {
         (self.host, self.hasCluster, self.facts) = (host, hasCluster, facts)
         let now: Instant = host.loop.now
         (startedAt, schedule) = (now, ReviewSchedule(at: now))
@@ -96,7 +94,7 @@ package final class AppReporter: Feature {
         let situation: Situation = situation
         exchange.markRead()
         worker.run { [chronicle, facts = facts()] in
-            Review(after: chronicle, of: facts(), in: situation, at: moment, isSaveDue: isSaveDue)
+            Review(after: chronicle, of: facts, in: situation, at: moment, isSaveDue: isSaveDue)
         } completion: { [weak self] review in
             self?.finish(review, at: moment)
         }
