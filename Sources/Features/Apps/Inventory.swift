@@ -91,10 +91,10 @@ struct Inventory {
 
     // MARK: Services
 
-    /// Returns the faults of the Services.
+    /// Returns the faults of the `controllers`.
     private mutating func addServices(_ status: inout NodeStatus, controllers: Set<ObjectKey>) -> [ObjectKey: Fault] {
         var found: [ObjectKey: Fault] = [:]
-        var (failing, working): ([Int], [Int]) = ([], [])
+        var (failingCount, working): (Int, [Int]) = (0, [])
         for index in status.services.indices {
             guard let fault = faults.of(status.services[index]) else {
                 working.append(index)
@@ -107,24 +107,23 @@ struct Inventory {
                 }
                 status.services[index].outage = fault.outage
             }
-            found[status.services[index].key] = fault
-            failing.append(index)
-        }
-        let ranked: [Int] = failing + working
-        for index in ranked.prefix(Self.limit) {
-            let shown: Overview.Service = status.services[index]
-            add(shown, fault: found[shown.key], isController: controllers.contains(shown.key))
-        }
-        for index in failing.dropFirst(Self.limit) {
-            guard let fault = found[status.services[index].key], fault.state == .down, situation.knowsApps else {
-                continue
+            let key: ObjectKey = status.services[index].key
+            if controllers.contains(key) { found[key] = fault }
+            failingCount += 1
+            if failingCount <= Self.limit {
+                add(status.services[index], fault: fault, isController: controllers.contains(key))
+            } else if fault.state == .down, situation.knowsApps {
+                status.moreAppsDown = (status.moreAppsDown ?? 0) + 1
+                for id in fault.incidents { unlisted[id, default: 0] += 1 }
             }
-            status.moreAppsDown = (status.moreAppsDown ?? 0) + 1
-            for id in fault.incidents { unlisted[id, default: 0] += 1 }
+        }
+        for index in working.prefix(max(0, Self.limit - failingCount)) {
+            add(status.services[index], fault: nil, isController: controllers.contains(status.services[index].key))
         }
         // Another load balancer's Service counts only while nobody serves it.
         let unserved: [Overview.Other] = (status.others ?? []).filter { $0.outage != nil }
-        (isComplete, listsAllFaults) = (ranked.count <= Self.limit, max(failing.count, unserved.count) <= Self.limit)
+        isComplete = status.services.count <= Self.limit
+        listsAllFaults = max(failingCount, unserved.count) <= Self.limit
         for other in unserved.prefix(Self.limit) {
             let shown = Overview.Service(namespace: other.namespace, name: other.name, addresses: [], readyEndpoints: 0)
             add(shown, fault: other.outage.map { faults.fault(of: shown.key, $0) }, isController: true)
