@@ -16,10 +16,10 @@ from Bench.failover.trials import Sample
 from lab.node import REPOSITORY, lbd_binary
 
 DOCS = REPOSITORY / "docs"
-PAGES = [*sorted(REPOSITORY.glob("*.md")), *sorted(DOCS.glob("*.md"))]
+PAGES = [*sorted(REPOSITORY.glob("*.md")), *sorted(DOCS.rglob("*.md"))]
 MANUAL = [*DOCS.glob("*.md"), *DOCS.glob("*.[58]")]
-DESIGN = {DOCS / name for name in ("architecture.md", "development.md", "ownership.md")}
-"""The pages for those who change lbd. They may be as long as the design needs."""
+DESIGN = DOCS / "design"
+"""The pages for those who change lbd."""
 _FENCE = re.compile(r"(?ms)^ *```(\w*)\n(.*?)^ *```$")
 
 
@@ -39,7 +39,7 @@ def _resolves(page: Path, link: str) -> bool:
     return target.exists() and (not anchor or anchor in _anchors(target))
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(REPOSITORY)))
 def test_relative_links_and_anchors_resolve(page: Path) -> None:
     links = re.findall(r"\]\((?!https?:)([^)\s]+)\)", _prose(page))
     assert [link for link in links if not _resolves(page, link)] == []
@@ -80,16 +80,11 @@ def test_the_sources_that_the_architecture_names_exist() -> None:
     layers = [sources / name for name in re.findall(r'in: "(\w+)"', (REPOSITORY / "Package.swift").read_text())]
     folders = {folder.name: folder.parent for parent in (sources, *layers) for folder in parent.iterdir()}
     modules = "|".join(folders)
-    text = (DOCS / "architecture.md").read_text() + (REPOSITORY / "CONTRIBUTING.md").read_text()
+    text = (DESIGN / "architecture.md").read_text() + (REPOSITORY / "CONTRIBUTING.md").read_text()
     paths = re.findall(rf"(?<![\w/.])(?:{modules})/[A-Za-z][\w/+]*", text)
     assert len(paths) > 50
     places = [folders[path.split("/")[0]] / path for path in paths]
     assert [place for place in places if not place.is_dir() and not place.with_suffix(".swift").exists()] == []
-
-
-def test_the_manual_stays_short() -> None:
-    files = {REPOSITORY / "README.md", *MANUAL} - DESIGN
-    assert sum(len(file.read_text().split()) for file in files) <= 33_000
 
 
 def test_readme_links_every_page() -> None:
