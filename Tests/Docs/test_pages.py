@@ -87,6 +87,16 @@ def test_the_sources_that_the_architecture_names_exist() -> None:
     assert [place for place in places if not place.is_dir() and not place.with_suffix(".swift").exists()] == []
 
 
+def test_no_page_for_users_links_to_a_design_page() -> None:
+    assert [page.name for page in MANUAL if "design/" in page.read_text()] == []
+
+
+def test_the_architecture_links_every_design_page() -> None:
+    text = (DESIGN / "architecture.md").read_text()
+    others = {page.name for page in DESIGN.glob("*.md")} - {"architecture.md", "development.md"}
+    assert others and [name for name in others if f"({name})" not in text] == []
+
+
 def test_readme_links_every_page() -> None:
     readme = (REPOSITORY / "README.md").read_text()
     assert [page.name for page in MANUAL if f"(docs/{page.name})" not in readme] == []

@@ -69,7 +69,8 @@ def namespace(cluster: Cluster) -> Iterator[str]:
     cluster.pods(name, "web", cluster.nodes)
     yield name
     cluster.delete_services()
-    cluster.control.kubectl("delete", "--namespace", "metallb-system", "--all", "ipaddresspools,l2advertisements")
+    kinds = "ipaddresspools,l2advertisements,bgpadvertisements,bgppeers"
+    cluster.control.kubectl("delete", "--namespace", "metallb-system", "--all", kinds)
 
 
 @pytest.fixture
@@ -89,7 +90,7 @@ def follow_recipes(cluster: Cluster, namespace: str) -> None:
     """Applies the three recipes with a fixed address, and waits until each address is announced."""
     for name in FIXED:
         cluster.pods(namespace, name, ["raspberry"])
-    apply(cluster, block("recipes.md", "Pi-hole with client addresses"), namespace)
+    apply(cluster, block("recipes.md", "Pi-hole"), namespace)
     apply(cluster, block("recipes.md", "Home Assistant"), namespace)
     # What k3s's chart makes of these values.
     values = yaml.safe_load(yaml.safe_load(block("recipes.md", "Traefik on k3s"))["spec"]["valuesContent"])["service"]
@@ -130,8 +131,19 @@ def test_the_recipes_work_after_enroll_dhcp(cluster: Cluster, namespace: str, we
 
 def test_the_recipes_work_with_a_range(cluster: Cluster, namespace: str) -> None:
     apply(cluster, block("install.md", "Address pools"))
-    wait_for_pools(cluster, "home")
+    apply(cluster, block("recipes.md", "A pool for fixed addresses"))
+    wait_for_pools(cluster, "fixed", "home")
     follow_recipes(cluster, namespace)
+
+
+def test_the_bgp_recipe_works_beside_the_manual_s_other_pools(cluster: Cluster, namespace: str) -> None:
+    """An L2Advertisement that named no pools would select the routed one too, which is in no node's network."""
+    apply(cluster, block("install.md", "Address pools"))
+    apply(cluster, block("recipes.md", "A pool for fixed addresses"))
+    apply(cluster, block("recipes.md", "BGP"))
+    wait_for_pools(cluster, "fixed", "home", "routed")
+    cluster.service(namespace, "web", annotations={"metallb.io/address-pool": "routed"})
+    assert cluster.address(namespace, "web") == "10.9.0.1"
 
 
 def test_the_manual_s_pool_has_the_name_of_the_router_s(cluster: Cluster, namespace: str, web: str) -> None:

@@ -116,7 +116,8 @@ def test_its_files_and_their_modes(package: Package) -> None:
     folders = [entry for entry in entries if entry.mode.startswith("d")]
     assert {folder.mode for folder in folders} == {"drwxr-xr-x"}
     files = {entry.path: entry.mode for entry in entries if entry not in folders}
-    guides = [each.relative_to(REPOSITORY) for each in (REPOSITORY / "docs").rglob("*") if each.suffix in (".md", ".png", ".svg")]
+    docs = [each.relative_to(REPOSITORY) for each in (REPOSITORY / "docs").rglob("*")]
+    guides = [each for each in docs if each.suffix in (".md", ".png", ".svg")]
     assert files == _FILES | {f"/usr/share/doc/lbd/{each}": "-rw-r--r--" for each in guides}
 
 
