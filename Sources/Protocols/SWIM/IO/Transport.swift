@@ -35,8 +35,7 @@ public final class Transport {
     /// The last direct message that was sent, and the last datagram that was read. They keep their memory for the next.
     private var outgoing: [UInt8] = []
     private var plaintext: [UInt8] = []
-    /// Addresses at which the `GossipProtocol` has had a member since it last reported a change. It is not asked for each
-    /// heartbeat.
+    /// A cache of the members' addresses, so that a heartbeat needs no lookup. It is emptied when the members change.
     private var knownMembers: [SocketAddress] = []
     private var port: Port?
     private var groupPort: GroupPort?
