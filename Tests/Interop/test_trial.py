@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
 import time
 from pathlib import Path
@@ -114,4 +115,6 @@ def test_a_move_while_the_router_gives_no_leases_is_one_alarm_and_one_end(tmp_pa
             # Longer than another node waits for the one that sends.
             time.sleep(20)
         alarm, end = receiver.messages()
-        assert "Pihole and Traefik are down" in alarm and "Pihole and Traefik were down" in end
+        # Apps are named in the order in which they failed, and by name if one review saw both fail.
+        both = "(Pihole and Traefik|Traefik and Pihole)"
+        assert re.search(f"{both} are down", alarm) and re.search(f"{both} were down", end)
