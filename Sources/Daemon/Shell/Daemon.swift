@@ -345,10 +345,10 @@ package final class Daemon: FeatureHost {
         case .write(let id, let write):
             monitor.counts.begin(id.rawValue, at: loop.now)
             cluster?.sendAPIWrite(id.rawValue, write)
-        case .createSecret(let id, _): cluster?.createGossipSecret(id.rawValue, gossip?.fileSecret)
+        case .createSecret(let id, _): cluster?.createGossipSecret(id.rawValue, gossip?.secrets.fileSecret)
         case .gossip(let event): gossip?.forwardToSWIM(event)
         case .withdraw(let isWithdrawn): gossip?.isWithdrawn = isWithdrawn
-        case .heartbeat(let event): gossip?.runFailureDetector(on: event)
+        case .heartbeat(let event): gossip?.heartbeats.handle(event)
         case .post(let bytes, to: let audience): gossip?.sendDatagram(bytes, to: audience)
         case .beat(on: let interfaces): gossip?.setHeartbeatInterfaces(interfaces)
         case .fetchConnections(let request): for feature in features { feature.prepare(request) }

@@ -40,13 +40,7 @@ final class Gossip {
     private let startedAt: Instant
     private var timer: EventLoop.Timer?
 
-    private var secrets: SecretRotation
-    /// The same secret in other encodings: nodes with such a file send with these.
-    private var otherForms: [[UInt8]] = []
-    /// The secret of `secretFile`; nil if none is set or it cannot be read.
-    private(set) var fileSecret: [UInt8]?
-    /// The cluster's secret, where this node has another one from a file. Nodes without the file use it.
-    private var clusterSecrets: [[UInt8]]
+    private(set) var secrets: GossipSecrets
     private var rendezvous: MemberDiscovery
     private var outsiders: ForeignHosts
     /// The daemons at the cluster's own addresses whose heartbeats need no further check. Emptied whenever `outsiders`
@@ -87,14 +81,7 @@ final class Gossip {
         didSet { onHosts(hosts) }
     }
 
-    private var heartbeat: Heartbeat.FailureDetector
-    private var heartbeatTimer: EventLoop.Timer?
-    /// Events that wait while another is handled: a report may cause the next event immediately.
-    private var heartbeatEvents = Mailbox<Heartbeat.Event>()
-    /// These two keep their memory from one heartbeat to the next.
-    private var heartbeatDirectives: [Heartbeat.Directive] = []
-    private var packetWriter = ByteWriter()
-    private var rng: PRNG
+    let heartbeats: HeartbeatDriver
 
     /// `number` distinguishes this process from earlier and later ones, and `kept` is the gossip state from before the
     /// boot. Events go to `deliver`, and the state to persist goes to `save`. `secretName` says which Secret has the
@@ -117,29 +104,21 @@ final class Gossip {
         self.kept = kept
         nodeAddresses = kept.address.map { [$0] } ?? []
         startedAt = loop.now
-        // A secret from a file is not kept: the file is there after a boot as well.
-        clusterSecrets = settings.takesClusterSecret ? [] : kept.secrets
-        secrets = SecretRotation(kept: settings.takesClusterSecret ? kept.secrets : [], at: loop.now)
+        secrets = GossipSecrets(kept: kept.secrets, takesClusterSecret: settings.takesClusterSecret, at: loop.now)
         families =
             settings.bind.family == .ipv6 && settings.bind.rawValue == 0 ? [.ipv4, .ipv6] : [settings.bind.family]
         rendezvous = MemberDiscovery(
             node: node, configured: settings.join, port: settings.port, families: families, remembered: kept.peers,
             at: loop.now)
         outsiders = ForeignHosts(kept: hasCluster ? kept.outsiders : [:])
-        heartbeat = Heartbeat.FailureDetector(name: node, instance: number)
+        heartbeats = try HeartbeatDriver(name: node, instance: number, loop: loop) { deliver(.heartbeat($0)) }
         duplicateNames = try DuplicateNameProber(name: node, instance: number, loop: loop)
-        rng = PRNG(seed: try Random.seed())
         waitsUntilReady = hasCluster && (kept.peers.isEmpty || kept.hasSpeakers)
         timer = try loop.timer { [unowned self] in runPeriodicTasks() }
         duplicateNames.send = { [unowned self] bytes, address in transport?.sendDirectly(bytes, to: address) }
-        // Runs before any ARP request is handled: after this process was paused, it detects that other nodes may have
-        // taken over.
-        heartbeatTimer = try loop.timer(priority: -50) { [unowned self] in
-            // Read queued heartbeats first, so that no node is declared dead because of unread ones.
-            transport?.receiveMulticast()
-            if let due = heartbeat.peerDeadline, due <= loop.now { transport?.receiveAll() }
-            runFailureDetector(on: Heartbeat.Event.timer)
-        }
+        heartbeats.send = { [unowned self] bytes, audience in sendDatagram(bytes, to: audience) }
+        heartbeats.readMulticast = { [unowned self] in transport?.receiveMulticast() }
+        heartbeats.readAll = { [unowned self] in transport?.receiveAll() }
         runPeriodicTasks()
         loadSecretFromFile()
     }
@@ -153,9 +132,9 @@ final class Gossip {
             guard let file = SecretFile(try File.read(path, limit: SecretRotation.maximumLength)) else {
                 return report.problem(.gossipSecret, "\(path) is empty: write the gossip secret into it")
             }
-            otherForms = file.otherForms
-            fileSecret = file.secret
-            beginSecretRotation(to: file.secret)
+            secrets.set(fromFile: file, at: loop.now)
+            report.problem(.gossipSecret, nil)
+            runPeriodicTasks()
         } catch { report.problem(.gossipSecret, "\(error): keeping the previous gossip secret") }
     }
 
@@ -177,19 +156,11 @@ final class Gossip {
                 return report.problem(.gossipSecret, problem)
             }
             guard settings.isEncrypted else { return }
-            guard settings.takesClusterSecret else {
-                clusterSecrets = [bytes]
-                return runPeriodicTasks()
-            }
-            beginSecretRotation(to: bytes)
+            secrets.set(fromCluster: bytes, at: loop.now)
+            if settings.takesClusterSecret { report.problem(.gossipSecret, nil) }
+            runPeriodicTasks()
         default: break
         }
-    }
-
-    private func beginSecretRotation(to secret: [UInt8]) {
-        secrets.beginRotation(to: secret, at: loop.now)
-        report.problem(.gossipSecret, nil)
-        runPeriodicTasks()
     }
 
     /// Sets the current interfaces.
@@ -235,33 +206,12 @@ final class Gossip {
     /// Sends heartbeats on these interfaces from now on.
     func setHeartbeatInterfaces(_ interfaces: [UInt32]) { rendezvous.heartbeatInterfaces = Set(interfaces) }
 
-    /// Passes an event to the failure detector, and executes its directives.
-    func runFailureDetector(on event: Heartbeat.Event) {
-        var next = heartbeatEvents.begin(with: event)
-        while let event = next {
-            if !heartbeatDirectives.isEmpty { heartbeatDirectives.removeAll(keepingCapacity: true) }
-            heartbeat.handle(event, at: loop.now, using: &rng, appendingTo: &heartbeatDirectives)
-            for directive in heartbeatDirectives {
-                switch directive {
-                case .send(let packet, to: let audience):
-                    packetWriter.removeAll()
-                    packet.write(to: &packetWriter)
-                    sendDatagram(packetWriter.bytes, to: audience)
-                case .wake(at: let instant): heartbeatTimer?.arm(at: instant)
-                case .report(let report): deliver(.heartbeat(report))
-                }
-            }
-            heartbeatEvents.end()
-            next = heartbeatEvents.begin()
-        }
-    }
-
     /// Handles a direct message that came from `source` and waited for `age`.
     private func dispatchDirectMessage(_ bytes: [UInt8], from source: SocketAddress, age: Duration) {
         let admitted = admittedDaemons.first { $0.source == source }
         let packet = try? Heartbeat.Packet(bytes, likelySender: admitted?.name)
         if let packet {
-            if admitted?.instance == packet.instance { return runFailureDetector(on: .received(packet, age: age)) }
+            if admitted?.instance == packet.instance { return heartbeats.handle(.received(packet, age: age)) }
             recordNodeNameClaim(to: packet.sender, by: packet.instance, at: source.address)
             guard packet.sender != node else { return confirmAndReportDuplicateName(packet, from: source) }
         }
@@ -275,7 +225,7 @@ final class Gossip {
         if outsiders.clusterAddresses.contains(source.address), admittedDaemons.count < Self.admittedLimit {
             admittedDaemons.append((packet.sender, packet.instance, source))
         }
-        runFailureDetector(on: .received(packet, age: age))
+        heartbeats.handle(.received(packet, age: age))
     }
 
     /// Records the node names that `peer` claims in `members`, and returns whether to exchange gossip with it.
@@ -327,7 +277,7 @@ final class Gossip {
     private func runPeriodicTasks() {
         if isPortOutdated { transport = nil }
         isPortOutdated = false
-        secrets.promoteAndExpireSecrets(at: loop.now)
+        secrets.rotation.promoteAndExpireSecrets(at: loop.now)
         updateAddressAndJoinIfReady()
         if mayGossip { applySecretsToTransport() }
         saveStateIfChanged()
@@ -336,13 +286,12 @@ final class Gossip {
             reportMissingSecretOrAddress()
         }
         reportUnreadableGossip()
-        timer?.arm(at: min(secrets.nextDeadline ?? .init(nanoseconds: .max), loop.now.advanced(by: Self.tickPeriod)))
+        let nextTick = loop.now.advanced(by: Self.tickPeriod)
+        timer?.arm(at: min(secrets.rotation.nextDeadline ?? nextTick, nextTick))
     }
 
     private func applySecretsToTransport() {
-        transport?.use(
-            secrets.current, accepting: secrets.others + otherForms,
-            alongside: clusterSecrets.filter { $0 != secrets.current })
+        transport?.use(secrets.current, accepting: secrets.accepted, alongside: secrets.ofOtherNodes)
     }
 
     private func updateAddressAndJoinIfReady() {
@@ -356,7 +305,7 @@ final class Gossip {
         do throws(Errno) {
             let transport = try SWIM.Transport(
                 loop: loop, name: node, address: there, listeningAt: SocketAddress(settings.bind, port: settings.port),
-                secret: secrets.current, accepting: secrets.others + otherForms, networkRest: Self.multicastReadPause,
+                secret: secrets.current, accepting: secrets.accepted, networkRest: Self.multicastReadPause,
                 // A node that sends heartbeats wakes up this often anyway.
                 timerSlack: Heartbeat.Timing().interval)
             self.transport = transport
@@ -398,7 +347,7 @@ final class Gossip {
         if case .nameTaken = report { return }
         admittedDaemons = []
         if case .changed(let member) = report, member.name != node, member.status == .alive {
-            secrets.markCurrentSecretInUse()
+            secrets.rotation.markCurrentSecretInUse()
         }
         if let event = rendezvous.recordMemberChange(report, at: loop.now) { transport?.handle(event) }
         saveStateIfChanged()
@@ -408,7 +357,7 @@ final class Gossip {
 
     private func saveStateIfChanged() {
         let fresh = SavedGossipState(
-            secrets: settings.takesClusterSecret ? secrets.kept : clusterSecrets, peers: rendezvous.remembered,
+            secrets: secrets.kept, peers: rendezvous.remembered,
             address: address ?? kept.address, hasSpeakers: rendezvous.hasSpeakers, outsiders: outsiders.kept)
         guard fresh != kept else { return }
         kept = fresh
@@ -418,18 +367,18 @@ final class Gossip {
     // MARK: Status and metrics
 
     /// How often two heartbeats in a row of another node were missed.
-    var missedHeartbeats: UInt64 { heartbeat.inquiryCount }
+    var missedHeartbeats: UInt64 { heartbeats.detector.inquiryCount }
 
     /// How many gossip messages and heartbeats were dropped.
-    var droppedCount: UInt64 { heartbeat.droppedCount + (transport?.droppedCount ?? 0) }
+    var droppedCount: UInt64 { heartbeats.detector.droppedCount + (transport?.droppedCount ?? 0) }
 
     /// The gossip's counters; nil while it is not running, as when another program has the port.
     var traffic: NodeStatus.GossipTraffic? {
         guard report.problems[.gossipPort] == nil, !isWithdrawn else { return nil }
+        let unreached = rendezvous.isMulticastEnough ? heartbeats.detector.membersWithoutMulticast(at: loop.now) : []
         return transport.map { transport in
             NodeStatus.GossipTraffic(
-                transport.counters, strangers: unreadable.unknownSenders.map(\.description),
-                unreached: rendezvous.isMulticastEnough ? heartbeat.membersWithoutMulticast(at: loop.now) : [])
+                transport.counters, strangers: unreadable.unknownSenders.map(\.description), unreached: unreached)
         }
     }
 

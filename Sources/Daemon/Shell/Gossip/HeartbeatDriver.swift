@@ -1,0 +1,64 @@
+import EventLoop
+import Heartbeat
+import System
+import Wire
+
+/// Runs the failure detector: gives it the time and a timer, and executes its directives. `Gossip` owns the socket.
+final class HeartbeatDriver {
+    /// Sends an encoded packet.
+    var send: ([UInt8], Audience) -> Void = { _, _ in }
+    /// Passes the queued multicast heartbeats to `handle`.
+    var readMulticast: () -> Void = {}
+    /// The same for all queued datagrams.
+    var readAll: () -> Void = {}
+
+    private(set) var detector: Heartbeat.FailureDetector
+    private let loop: Loop
+    private let onReport: (Heartbeat.Report) -> Void
+    private var timer: EventLoop.Timer?
+    private var rng: PRNG
+    /// Events that wait while another is handled: a report may cause the next event immediately.
+    private var events = Mailbox<Heartbeat.Event>()
+    /// These two keep their memory from one heartbeat to the next.
+    private var directives: [Heartbeat.Directive] = []
+    private var packetWriter = ByteWriter()
+
+    /// `instance` distinguishes this process from earlier and later ones.
+    ///
+    /// - Throws: `Errno` if the kernel has no random numbers, or the loop cannot add a timer.
+    init(name: String, instance: UInt64, loop: Loop, onReport: @escaping (Heartbeat.Report) -> Void) throws(Errno) {
+        detector = Heartbeat.FailureDetector(name: name, instance: instance)
+        self.loop = loop
+        self.onReport = onReport
+        rng = PRNG(seed: try Random.seed())
+        // Runs before any ARP request is handled: after this process was paused, it detects that other nodes may have
+        // taken over.
+        timer = try loop.timer(priority: -50) { [unowned self] in
+            // First, so that no node is declared dead because of unread heartbeats.
+            readMulticast()
+            if let due = detector.peerDeadline, due <= loop.now { readAll() }
+            handle(.timer)
+        }
+    }
+
+    /// Passes an event to the failure detector, and executes its directives.
+    func handle(_ event: Heartbeat.Event) {
+        var next = events.begin(with: event)
+        while let event = next {
+            if !directives.isEmpty { directives.removeAll(keepingCapacity: true) }
+            detector.handle(event, at: loop.now, using: &rng, appendingTo: &directives)
+            for directive in directives {
+                switch directive {
+                case .send(let packet, to: let audience):
+                    packetWriter.removeAll()
+                    packet.write(to: &packetWriter)
+                    send(packetWriter.bytes, audience)
+                case .wake(at: let instant): timer?.arm(at: instant)
+                case .report(let report): onReport(report)
+                }
+            }
+            events.end()
+            next = events.begin()
+        }
+    }
+}
