@@ -217,7 +217,7 @@ def table(samples: list[Sample]) -> str:
     """A line for each trial, in Markdown."""
     first, *others = samples[0].lost
     lines = [["power cut and return", "policy", "program", "requests", "lost at the cut", f"lost later: {first}"]]
-    lines[0] += [*others, "late", "last began"]
+    lines[0] += [*others, "late", "until"]
     for fault, has_policy in itertools.product(FAULTS, (False, True)):
         names = [fault.name, "default deny" if has_policy else "none"]
         for one in (one for one in samples if (one.fault, one.has_policy) == (fault.name, has_policy)):

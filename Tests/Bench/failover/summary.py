@@ -39,11 +39,11 @@ def of_requests(samples: list[requests.Sample]) -> str:
         survivors = f"{sum(one.survivors for one in chosen)}/{len(chosen) * requests.OPEN_COUNT}"
         last = f"{max(one.last for one in chosen):.2f} s" if lost or late else "–"
         slowest = f"{max(one.slowest for one in chosen):.1f} s"
-        return [f"{lost:.3g}, {late:.3g}", *([last, slowest] if program == "lbd" else []), survivors]
+        return [f"{lost:.3g}", f"{late:.3g}", *([last, slowest] if program == "lbd" else []), survivors]
 
     programs = ["lbd"] + [speakers.NAME] * any(one.program == speakers.NAME for one in samples)
-    heading = ["what happens", "path", "lost, late", "last began", "slowest", "connections"]
-    lines = [heading + [f"{speakers.NAME}: lost, late", "connections"] * (len(programs) - 1)]
+    heading = ["what happens", "path", "lost", "late", "until", "slowest", "connections"]
+    lines = [heading + [f"{speakers.NAME}: lost", "late", "connections"] * (len(programs) - 1)]
     labels = {fault.name for fault in requests.FAULTS if fault.is_label}
     for fault, path in dict.fromkeys((one.fault, one.path) for one in samples if one.fault not in labels):
         name = fault if path == samples[0].path else ""
