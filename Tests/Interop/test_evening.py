@@ -8,7 +8,7 @@ import time
 from lab import objects, page
 from lab.fixtures import folder_of, use
 from lab.lan import NODES
-from lab.phone import Ntfy
+from lab.phone import Ntfy, wait_until_apps_are_up
 from lab.pod_cluster import load_balancer_addresses, pod_cluster
 from lab.waiting import eventually
 from test_notifications import notifying, wait_for
@@ -70,7 +70,7 @@ class Evening:
         self.assert_silence()
         for name, node in PLACES.items():
             self.start_pod(name, node)
-        self.wait_for_states()
+        wait_until_apps_are_up(self.cluster.nodes.values(), len(PLACES))
 
     def drain_and_reboot(self):
         """Paperless moves, and Pi-hole waits for its node."""

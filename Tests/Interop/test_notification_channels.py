@@ -106,8 +106,7 @@ def break_an_app(cluster: Cluster, url: str, **settings: str) -> list[Path]:
     files = [phone.switch_on(node, url, **settings) for node in cluster.nodes.values()]
     for node in cluster.nodes.values():
         node.restart()
-    for node in cluster.nodes.values():
-        eventually("the app is up", lambda: [app["state"] for app in node.status()["apps"]] == ["up"])
+    phone.wait_until_apps_are_up(cluster.nodes.values(), 1)
     cluster.control.delete(f"/api/v1/namespaces/{namespace}/pods/web-raspberry")
     return files
 

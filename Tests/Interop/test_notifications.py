@@ -127,9 +127,7 @@ def test_a_hanging_server_delays_nothing_and_gets_the_true_times_later(home, tmp
         title = "Two\r\nX-Evil: 1 \x1b"
         home.pods("home", "idle", ["raspberry"])
         home.service("home", "idle", annotations={"lbd.io/title": title})
-        for node in home.nodes.values():
-            eventually("it is up", lambda: [app["state"] for app in node.status()["apps"]] == ["up", "up"])
-        time.sleep(1)
+        phone.wait_until_apps_are_up(home.nodes.values(), 2)
         marks, begun = home.marks(), time.time()
         home.control.delete("/api/v1/namespaces/home/pods/idle-raspberry?gracePeriodSeconds=0")
         eventually("an attempt", lambda: server.attempt_count, 60)

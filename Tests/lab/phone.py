@@ -6,6 +6,8 @@ from __future__ import annotations
 import contextlib
 import json
 import threading
+import time
+from collections.abc import Iterable
 from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -174,6 +176,14 @@ class Resolver(Scope):
     def using(self, argv: list[str]) -> list[str]:
         """A command for `ip netns exec`, which has its own mounts, with this resolver as the system's."""
         return ["sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"', str(self._file), *argv]
+
+
+def wait_until_apps_are_up(nodes: Iterable[LbdNode], count: int) -> None:
+    """Afterwards a failure raises an alarm. The status shows a change at once, but the daemon records it half a second
+    later, and takes an app that it has never recorded as up to be still starting."""
+    for node in nodes:
+        eventually("the apps are up", lambda: [app["state"] for app in node.status().get("apps", [])] == ["up"] * count)
+    time.sleep(2)
 
 
 def switch_on(node: LbdNode, url: str, **settings: str) -> Path:
