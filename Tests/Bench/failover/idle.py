@@ -35,17 +35,24 @@ def _family(pid: int) -> list[int]:
     return [pid, *map(int, Path(f"/proc/{pid}/task/{pid}/children").read_text().split())]
 
 
+def _check_health(lbd: Lbd) -> None:
+    """A daemon that doubts an app looks at it again and again, and so is not idle."""
+    for node in lbd.bed.nodes:
+        status = node.status()
+        assert not status["problems"] and {app["state"] for app in status["apps"]} == {"up"}, status
+
+
 def measure() -> list[Sample]:
     """The use of each."""
     say(f"idle: {_SETTLE_SECONDS} s to settle, then {usage.WINDOWS} windows of {usage.WINDOW_SECONDS} s")
-    lbd, metallb = Lbd(), MetalLB() if speakers.directory() else None
+    # lbd does more beside a kube-proxy.
+    lbd, metallb = Lbd(has_kube_proxy=True), MetalLB() if speakers.directory() else None
     contenders: list[Contender] = [each for each in (lbd, metallb, Keepalived(1), Keepalived(0.1)) if each]
     with contextlib.ExitStack() as stack:
         for contender in contenders:
             stack.enter_context(contender)
-        # lbd does more beside a kube-proxy.
-        lbd.bed.imitate_kube_proxy()
         time.sleep(_SETTLE_SECONDS)
+        _check_health(lbd)
         nodes = {each.name: [_family(process.pid) for process in each.processes.values()] for each in contenders}
         if metallb:
             nodes[CONTROLLER] = [[metallb.speakers.controller.pid]]

@@ -28,9 +28,13 @@ class Lbd(KubernetesContender):
 
     can_upgrade = True
 
-    def __init__(self, names: tuple[str, ...] = NODES, has_readers: bool = False, is_released: bool = False) -> None:
+    def __init__(
+        self, names: tuple[str, ...] = NODES, has_readers: bool = False, is_released: bool = False,
+        has_kube_proxy: bool = False,
+    ) -> None:
         """On nodes of these names. With `has_readers`, clients ask for the page of each node all the time, and take their
-        time to read it. With `is_released`, the last release runs."""
+        time to read it. With `is_released`, the last release runs. With `has_kube_proxy`, each node looks like
+        a healthy one of Kubernetes before its daemon starts."""
         self.name = "lbd" if names == NODES else f"lbd on {len(names)} nodes"
         if has_readers:
             self.name += ", slow readers of its page"
@@ -38,6 +42,7 @@ class Lbd(KubernetesContender):
             self.name = released_name()
         self._is_released = is_released
         self._has_readers = has_readers
+        self._has_kube_proxy = has_kube_proxy
         self._names = names
         self._managers: dict[str, ServiceManager] = {}
         self._nodes: dict[str, LbdNode] = {}
@@ -53,6 +58,10 @@ class Lbd(KubernetesContender):
             self._managers[node.name] = self._open.enter_context(ServiceManager(node.process, node.folder))
             # Before the manager and the bed go.
             self._open.callback(node.close)
+        if self._has_kube_proxy:
+            for host in self.lan.nodes.values():
+                host.namespace.sysctl("net.ipv6.conf.all.forwarding", 1)
+            self.bed.imitate_kube_proxy()
         self.bed.start_daemons()
         self._serve()
         if self._has_readers:
