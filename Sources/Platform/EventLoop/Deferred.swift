@@ -28,5 +28,6 @@ public final class Deferred {
     /// Runs the call at the loop's next turn.
     public func schedule() {
         sd_event_source_set_enabled(source.pointer, Int32(SD_EVENT_ONESHOT))
+        source.list.hasNewDeferredCall = true
     }
 }

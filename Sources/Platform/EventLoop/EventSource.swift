@@ -11,7 +11,7 @@ final class EventSource {
     /// How often its handler has run.
     var runs: UInt64 = 0
     private(set) var id: UInt64 = 0
-    private let list: SourceList
+    let list: SourceList
 
     init(_ loop: Loop, owner: String) {
         self.owner = owner

@@ -5,6 +5,7 @@ public import System
 public final class IOSource {
     private let source: EventSource
     private let handler: (Readiness) -> Void
+    private var isOn = true
 
     init(
         _ loop: Loop, _ descriptor: Int32, _ interest: Readiness, _ priority: Int64, owner: String,
@@ -30,6 +31,8 @@ public final class IOSource {
     /// Ends the source at once. Releasing it does so too, but within its own handler only after that has returned: too
     /// late if the descriptor is closed, or watched anew, before.
     public func end() {
+        guard isOn else { return }
+        isOn = false
         sd_event_source_set_enabled(source.pointer, Int32(SD_EVENT_OFF))
     }
 
@@ -38,6 +41,7 @@ public final class IOSource {
 
     /// Goes on after `suspend`.
     public func resume() {
+        isOn = true
         sd_event_source_set_enabled(source.pointer, Int32(SD_EVENT_ON))
     }
 

@@ -7,9 +7,17 @@ public import Wire
 /// The process's one event loop (sd-event(3)). Everything runs on the thread that calls `run`. Handlers run to
 /// completion; of several that are ready at once, those with a lower `priority` number run first. The `owner` is the
 /// file that asks for a source, by which a `Watchdog` names one that is stuck.
+///
+/// The loop waits for timers by the timeout of its sleep, and runs them itself if nothing else is ready. An idle daemon
+/// wakes mostly for timers, and sd-event with its timerfd would take a fifth of each such wake-up.
 public final class Loop {
     let event: OpaquePointer
     let sources = SourceList()
+    /// sd-event's epoll descriptor, which is ready when one of the sources' descriptors is.
+    private let descriptor: Int32
+    /// Whether sd-event has found nothing to do, and waits for `sd_event_wait`.
+    private var isWaiting = false
+    private var exitStatus: Int32?
 
     /// A loop without sources.
     ///
@@ -19,6 +27,7 @@ public final class Loop {
         try check(sd_event_new(&created), "create the event loop")
         guard let created else { throw Errno(EINVAL, "create the event loop") }
         event = created
+        descriptor = sd_event_get_fd(created)
     }
 
     deinit {
@@ -48,8 +57,8 @@ public final class Loop {
         try IOSource(self, descriptor, interest, priority, owner: owner, handler)
     }
 
-    /// A timer that is not armed yet. It may fire up to `slack` late, so that the process need not wake for it alone if
-    /// it wakes for something else by then.
+    /// A timer that is not armed yet. It may fire a millisecond late, and by `slack` more, so that the process need not
+    /// wake for it alone if it wakes for something else by then.
     public func timer(
         priority: Int64 = 0, slack: Duration = .zero, owner: String = #fileID, _ handler: @escaping () -> Void
     ) throws(Errno) -> Timer {
@@ -80,17 +89,49 @@ public final class Loop {
 
     /// Waits until something is ready and runs its handler. For callers that wait for one thing and do not use `run`.
     public func turn() throws(Errno) {
-        try check(sd_event_run(event, UInt64.max), "run the event loop once")
+        if !isWaiting {
+            queueDueTimers()
+            sources.hasNewDeferredCall = false
+            guard try check(sd_event_prepare(event), "run the event loop") == 0 else { return try dispatch() }
+            isWaiting = true
+        }
+        if !sources.hasNewDeferredCall, sleepUntilTimer() {
+            sources.timers.popDue(at: now.nanoseconds)?.fire()
+            return
+        }
+        isWaiting = false
+        queueDueTimers()
+        if try check(sd_event_wait(event, 0), "run the event loop") > 0 { try dispatch() }
+    }
+
+    /// Sleeps until a timer is due. Returns false if a descriptor is ready first, or the process was stopped meanwhile.
+    private func sleepUntilTimer() -> Bool {
+        var ready = epoll_event()
+        // All descriptors are level-triggered, so sd-event gets the same event again.
+        return epoll_wait(descriptor, &ready, 1, sources.timers.sleepMilliseconds(at: now.nanoseconds)) == 0
+    }
+
+    /// Passes the timers that are due to sd-event, which orders them among the other sources that are ready.
+    private func queueDueTimers() {
+        let now = now.nanoseconds
+        while let timer = sources.timers.popDue(at: now) { timer.enqueue() }
+    }
+
+    private func dispatch() throws(Errno) {
+        try check(sd_event_dispatch(event), "run the event loop")
     }
 
     /// Runs handlers until `exit` is called. Returns the status that `exit` was given.
     public func run() throws(Errno) -> Int32 {
-        try check(sd_event_loop(event), "run the event loop")
+        while true {
+            if let exitStatus { return exitStatus }
+            try turn()
+        }
     }
 
     /// Makes `run` return `status` after the handler that runs now.
     public func exit(_ status: Int32) {
-        sd_event_exit(event, status)
+        exitStatus = status
     }
 }
 

@@ -10,6 +10,11 @@ final class SourceList {
         unowned let source: EventSource
     }
 
+    /// The timers that are armed, but for those that wait in sd-event's queue.
+    var timers = TimerList()
+    /// Whether a `Deferred` was scheduled since sd-event last looked. Its descriptor does not show that.
+    var hasNewDeferredCall = false
+
     private var entries: [UInt64: Entry] = [:]
     private var lastID: UInt64 = 0
 
@@ -28,9 +33,10 @@ final class SourceList {
     func snapshot(at now: Instant) -> [Progress.Source] {
         let sources = entries.values.map(\.source)
         let ready = Self.readyDescriptors(of: sources)
+        let dueTimers = Set(timers.due(at: now.nanoseconds).map(\.source.id))
         return sources.map { source in
-            Progress.Source(
-                id: source.id, owner: source.owner, isDue: source.isDue(at: now, ready: ready), runs: source.runs)
+            let isDue = dueTimers.contains(source.id) || source.isDue(at: now, ready: ready)
+            return Progress.Source(id: source.id, owner: source.owner, isDue: isDue, runs: source.runs)
         }
     }
 

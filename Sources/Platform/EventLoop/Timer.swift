@@ -5,38 +5,48 @@ public import Wire
 
 /// A one-shot timer on the boot clock as an event source of a `Loop`.
 public final class Timer {
-    private let source: EventSource
+    /// Enabled only while the timer is due and waits for its turn among other sources.
+    let source: EventSource
+    private let list: SourceList
+    private let priority: Int64
+    private let slackNanoseconds: Int64
     private let handler: () -> Void
+    private var isQueued = false
 
     init(
         _ loop: Loop, _ priority: Int64, slack: Duration, owner: String, _ handler: @escaping () -> Void
     ) throws(Errno) {
         self.handler = handler
+        self.priority = priority
+        slackNanoseconds = max(0, slack.nanoseconds)
+        list = loop.sources
         source = EventSource(loop, owner: owner)
         let context = Unmanaged.passUnretained(self).toOpaque()
-        // Never 0, which would stand for sd-event's default of 250 ms.
-        let accuracy = UInt64(max(1, slack.nanoseconds / 1000))
+        // A time that has passed, and an accuracy other than 0, which would stand for 250 ms.
         try check(
             sd_event_add_time(
-                loop.event, &source.pointer, CLOCK_BOOTTIME, UInt64.max, accuracy,
+                loop.event, &source.pointer, CLOCK_BOOTTIME, 0, 1,
                 { _, _, context in
                     guard let context else { return 0 }
-                    let timer = Unmanaged<Timer>.fromOpaque(context).takeUnretainedValue()
-                    timer.source.runs &+= 1
-                    timer.handler()
+                    Unmanaged<Timer>.fromOpaque(context).takeUnretainedValue().fire()
                     return 0
                 }, context),
             "create a timer")
         try source.setPriority(priority)
-        disarm()
+        sd_event_source_set_enabled(source.pointer, Int32(SD_EVENT_OFF))
+    }
+
+    deinit {
+        list.timers.remove(Unmanaged.passUnretained(self))
     }
 
     /// Lets the timer fire once at `instant`, or at once if that has passed. Replaces an earlier instant.
     public func arm(at instant: Instant) {
-        let nanoseconds = UInt64(max(0, instant.nanoseconds))
-        // Rounded up, so that the handler never finds itself early by less than a microsecond.
-        sd_event_source_set_time(source.pointer, nanoseconds / 1000 + (nanoseconds % 1000 == 0 ? 0 : 1))
-        sd_event_source_set_enabled(source.pointer, Int32(SD_EVENT_ONESHOT))
+        dequeue()
+        list.timers.insert(
+            TimerList.Entry(
+                timer: Unmanaged.passUnretained(self), priority: priority, earliest: instant.nanoseconds,
+                latest: instant.advanced(byNanoseconds: slackNanoseconds).nanoseconds))
     }
 
     /// The same, but a millisecond after `now` at the earliest. Sources of a lower priority would never run beside a
@@ -47,6 +57,27 @@ public final class Timer {
 
     /// Forgets the instant.
     public func disarm() {
+        dequeue()
+        list.timers.remove(Unmanaged.passUnretained(self))
+    }
+
+    /// Runs the handler.
+    func fire() {
+        isQueued = false
+        source.runs &+= 1
+        // The handler may release the timer.
+        withExtendedLifetime(self) { handler() }
+    }
+
+    /// Has sd-event run the handler.
+    func enqueue() {
+        isQueued = true
+        sd_event_source_set_enabled(source.pointer, Int32(SD_EVENT_ONESHOT))
+    }
+
+    private func dequeue() {
+        guard isQueued else { return }
+        isQueued = false
         sd_event_source_set_enabled(source.pointer, Int32(SD_EVENT_OFF))
     }
 }

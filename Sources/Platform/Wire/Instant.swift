@@ -13,10 +13,14 @@ public struct Instant: InstantProtocol, Hashable, Sendable {
     public static let zero = Instant(nanoseconds: 0)
 
     /// The instant `duration` later. Saturates at the ends of the scale.
-    public func advanced(by duration: Duration) -> Instant {
-        let (sum, overflow) = nanoseconds.addingReportingOverflow(duration.nanoseconds)
-        guard overflow else { return Instant(nanoseconds: sum) }
-        return Instant(nanoseconds: duration < .zero ? .min : .max)
+    public func advanced(by duration: Duration) -> Instant { advanced(byNanoseconds: duration.nanoseconds) }
+
+    /// The same without a `Duration`, for the path of each heartbeat.
+    @inlinable public func advanced(byNanoseconds count: Int64) -> Instant {
+        var later = self
+        let (sum, overflow) = nanoseconds.addingReportingOverflow(count)
+        later.nanoseconds = overflow ? (count < 0 ? .min : .max) : sum
+        return later
     }
 
     /// The time from this instant to `other`; negative if `other` is earlier.
@@ -27,7 +31,7 @@ public struct Instant: InstantProtocol, Hashable, Sendable {
     }
 
     /// Whether `left` comes before `right`.
-    public static func < (left: Instant, right: Instant) -> Bool {
+    @inlinable public static func < (left: Instant, right: Instant) -> Bool {
         left.nanoseconds < right.nanoseconds
     }
 }

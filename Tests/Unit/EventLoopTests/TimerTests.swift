@@ -1,4 +1,5 @@
 import EventLoop
+import Glibc
 import Testing
 import Wire
 
@@ -25,11 +26,65 @@ import Wire
         return turns
     }
 
-    /// sd-event may still choose to wake in between, where all programs of the machine do: four times in a hundred
-    /// here.
     @Test func aTimerWithSlackComesWithTheNext() throws {
+        // A busy machine may pause the test between the two.
         let together = try (0..<5).count { _ in try turns(firstSlack: .milliseconds(100)) == 1 }
         #expect(together >= 3)
+    }
+
+    @Test func aTimerIsNeverEarlyAndWakesTheLoopOnce() throws {
+        let loop = try Loop()
+        var firedAt: Instant?
+        let timer = try loop.timer { firedAt = loop.now }
+        let due = loop.now.advanced(by: .microseconds(2_500))
+        timer.arm(at: loop.now.advanced(by: .seconds(60)))
+        timer.arm(at: due)
+        try loop.turn()
+        withExtendedLifetime(timer) {}
+        #expect(try #require(firedAt) >= due)
+    }
+
+    /// Timers, descriptors and deferred calls are waited for in different ways, but share one order.
+    @Test(arguments: [false, true]) func sourcesThatAreReadyTogetherRunByPriority(hasSlept: Bool) throws {
+        let loop = try Loop()
+        var order: [Int64] = []
+        var ends: [Int32] = [0, 0]
+        try #require(pipe(&ends) == 0)
+        defer { for end in ends { close(end) } }
+        var byte: UInt8 = 0
+        let input = try loop.watch(ends[0], for: .readable) { _ in order.append(Int64(read(ends[0], &byte, 1) - 1)) }
+        let call = try loop.deferred(priority: -1) { order.append(-1) }
+        let timers = try [1, -2, 2].map { priority in try loop.timer(priority: priority) { order.append(priority) } }
+        let makeReady = {
+            for timer in timers { timer.arm(at: loop.now) }
+            call.schedule()
+            #expect(write(ends[1], &byte, 1) == 1)
+        }
+        let first = try loop.timer(makeReady)
+        if hasSlept { first.arm(at: loop.now.advanced(by: .milliseconds(5))) } else { makeReady() }
+        for _ in 0..<20 where order.count < 5 { try loop.turn() }
+        withExtendedLifetime((input, first)) {}
+        #expect(order == [-2, -1, 0, 1, 2])
+    }
+
+    @Test(arguments: [false, true]) func aTimerThatIsDueCanStillBeStopped(hasSlept: Bool) throws {
+        let loop = try Loop()
+        var fired: [String] = []
+        let disarmed = try loop.timer { fired.append("disarmed") }
+        let postponed = try loop.timer { fired.append("postponed") }
+        var released: EventLoop.Timer? = try loop.timer { fired.append("released") }
+        let urgent = try loop.timer(priority: -1) {
+            disarmed.disarm()
+            postponed.arm(at: loop.now.advanced(by: .seconds(60)))
+            released = nil
+        }
+        let last = try loop.timer(priority: 1) { loop.exit(7) }
+        let due = loop.now.advanced(by: .milliseconds(hasSlept ? 5 : 0))
+        for timer in [disarmed, postponed, urgent, last] { timer.arm(at: due) }
+        released?.arm(at: due)
+        #expect(try loop.run() == 7)
+        withExtendedLifetime((urgent, last)) {}
+        #expect(fired.isEmpty)
     }
 
     @Test(arguments: [false, true]) func anUrgentTimerLetsOthersRunOnlyIfItYields(yields: Bool) throws {
