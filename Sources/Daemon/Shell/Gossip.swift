@@ -45,7 +45,7 @@ final class Gossip {
     private var outsiders: ForeignHosts
     /// The daemons at the cluster's own addresses whose heartbeats need no further check. Emptied whenever `outsiders`
     /// or `rendezvous` may have another opinion.
-    private var admittedDaemons: [(name: String, instance: UInt64, source: SocketAddress)] = []
+    private var admittedDaemons: [(instance: UInt64, source: SocketAddress)] = []
     private var kept: SavedGossipState
     private var links: [Link] = []
     /// The InternalIPs of this node's Node. Until they are known, this is the address that the others were given before
@@ -206,12 +206,20 @@ final class Gossip {
     /// Sends heartbeats on these interfaces from now on.
     func setHeartbeatInterfaces(_ interfaces: [UInt32]) { rendezvous.heartbeatInterfaces = Set(interfaces) }
 
+    /// Records a heartbeat of an admitted daemon that repeats its last one, and returns whether `bytes` are one.
+    private func recordIfRepeatedHeartbeat(
+        _ bytes: UnsafeRawBufferPointer, from source: SocketAddress, ageNanoseconds: Int64
+    ) -> Bool {
+        guard let heartbeat = UnnamedHeartbeat(bytes),
+            admittedDaemons.contains(where: { $0.instance == heartbeat.instance && $0.source == source })
+        else { return false }
+        return heartbeats.recordIfRepeated(heartbeat, ageNanoseconds: ageNanoseconds)
+    }
+
     /// Handles a direct message that came from `source` and waited for `age`.
     private func dispatchDirectMessage(_ bytes: [UInt8], from source: SocketAddress, age: Duration) {
-        let admitted = admittedDaemons.first { $0.source == source }
-        let packet = try? Heartbeat.Packet(bytes, likelySender: admitted?.name)
+        let packet = try? Heartbeat.Packet(bytes)
         if let packet {
-            if admitted?.instance == packet.instance { return heartbeats.handle(.received(packet, age: age)) }
             recordNodeNameClaim(to: packet.sender, by: packet.instance, at: source.address)
             guard packet.sender != node else { return confirmAndReportDuplicateName(packet, from: source) }
         }
@@ -223,7 +231,7 @@ final class Gossip {
         if let event = rendezvous.recordSenderAddress(packet.sender, at: source) { transport?.handle(event) }
         admittedDaemons.removeAll { $0.source == source }
         if outsiders.clusterAddresses.contains(source.address), admittedDaemons.count < Self.admittedLimit {
-            admittedDaemons.append((packet.sender, packet.instance, source))
+            admittedDaemons.append((packet.instance, source))
         }
         heartbeats.handle(.received(packet, age: age))
     }
@@ -313,6 +321,9 @@ final class Gossip {
             for event in rendezvous.ownMetadataAndStateEvents() { transport.handle(event) }
             transport.onDirect = { [unowned self] bytes, source, age in
                 dispatchDirectMessage(bytes, from: source, age: age)
+            }
+            transport.intercept = { [unowned self] bytes, source, age in
+                recordIfRepeatedHeartbeat(bytes, from: source, ageNanoseconds: age)
             }
             transport.admits = { [unowned self] peer, members in recordNamesAndCheckAdmission(peer, members: members) }
             transport.hear(on: rendezvous.multicastInterfaces)

@@ -13,7 +13,7 @@ public struct UDPSocket: ~Copyable, Sendable {
         /// The TTL or hop limit with which the datagram came; 0 unless `tellHopLimits` was called.
         public var hopLimit: UInt8
         /// How long the datagram waited in the socket, at most one second; zero unless `tellAges` was called.
-        public var age: Duration
+        public var ageNanoseconds: Int64
     }
 
     /// The address that it listens at.
@@ -74,7 +74,7 @@ public struct UDPSocket: ~Copyable, Sendable {
     public func receive(into buffer: inout [UInt8]) throws(Errno) -> Reception? {
         var source = InternetAddress()
         var hopLimit: UInt8 = 0
-        var age = Duration.zero
+        var age: Int64 = 0
         let count = buffer.withUnsafeMutableBytes { bytes in
             source.write { name, length in
                 withUnsafeTemporaryAllocation(byteCount: Self.controlBytes, alignment: 8) { control in
@@ -90,7 +90,7 @@ public struct UDPSocket: ~Copyable, Sendable {
                         let count = recvmsg(descriptor.rawValue, &message, 0)
                         if count >= 0 {
                             hopLimit = lbd_hop_limit(&message)
-                            age = Self.age(of: &message)
+                            age = Self.ageNanoseconds(of: &message)
                         }
                         return count
                     }
@@ -102,16 +102,16 @@ public struct UDPSocket: ~Copyable, Sendable {
             throw Errno.last("receive a datagram")
         }
         guard let source = source.socketAddress else { return nil }
-        return Reception(count: count, source: source, hopLimit: hopLimit, age: age)
+        return Reception(count: count, source: source, hopLimit: hopLimit, ageNanoseconds: age)
     }
 
-    private static func age(of message: inout msghdr) -> Duration {
+    private static func ageNanoseconds(of message: inout msghdr) -> Int64 {
         var (arrival, now) = (timespec(), timespec())
-        guard lbd_arrival(&message, &arrival) != 0, clock_gettime(CLOCK_REALTIME, &now) == 0 else { return .zero }
+        guard lbd_arrival(&message, &arrival) != 0, clock_gettime(CLOCK_REALTIME, &now) == 0 else { return 0 }
         // The clock may have been set meanwhile.
         let seconds = min(max(now.tv_sec - arrival.tv_sec, -1), 2)
         let nanoseconds = Int64(seconds * 1_000_000_000 + now.tv_nsec - arrival.tv_nsec)
-        return Duration(nanoseconds: min(max(nanoseconds, 0), 1_000_000_000))
+        return min(max(nanoseconds, 0), 1_000_000_000)
     }
 
     /// Sends a datagram.
@@ -145,7 +145,7 @@ public struct UDPSocket: ~Copyable, Sendable {
         }
     }
 
-    /// Fills in `Reception.age` from now on.
+    /// Fills in `Reception.ageNanoseconds` from now on.
     ///
     /// - Throws: `Errno` if the kernel does not tell it.
     public func tellAges() throws(Errno) {

@@ -17,7 +17,7 @@ public struct Mailbox<Event> {
     @usableFromInline var waiting: [Event] = []
     @usableFromInline var next = 0
     /// Whether an event is being handled.
-    public var isBusy: Bool { isBegun }
+    @inlinable public var isBusy: Bool { isBegun }
     @usableFromInline var isBegun = false
 
     /// A mailbox in which nothing waits.

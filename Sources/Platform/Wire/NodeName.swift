@@ -14,7 +14,7 @@ extension ByteReader {
             throw .invalid(field: "length of a name", value: UInt64(length))
         }
         let bytes = try read(Int(length))
-        // Each heartbeat has a name, and `String(validating:as:)` is not specialized.
+        // `String(validating:as:)` is not specialized, and slow.
         let name = String(decoding: bytes, as: UTF8.self)
         guard bytes.allSatisfy({ $0 < 0x80 }) || name.utf8.elementsEqual(bytes) else {
             throw .malformed(text: name, expected: "a name in UTF-8")

@@ -33,6 +33,7 @@ public struct FailureDetector: Sendable {
     private let name: String
     private let instance: UInt64
     private let timing: Timing
+    private let nanoseconds: Timing.Nanoseconds
     private let mutations: Mutation
 
     private var sentCount: UInt64 = 0
@@ -72,6 +73,7 @@ public struct FailureDetector: Sendable {
         self.name = name
         self.instance = instance
         self.timing = timing
+        nanoseconds = Timing.Nanoseconds(timing)
     }
 
     /// Handles an event and returns what to do about it, in order.
@@ -125,7 +127,7 @@ public struct FailureDetector: Sendable {
 
     /// Detects from a late timer that this process was stopped or starved, and restarts all peers' timeouts.
     private mutating func restartTimeoutsIfSelfStalled(at now: Instant, _ directives: inout [Directive]) {
-        guard let due = wakeAt, due.duration(to: now) > timing.interval else { return }
+        guard let due = wakeAt, hasStalled(at: now) else { return }
         wakeAt = nil
         for name in peers.keys {
             peers[name]?.restartTimeout(at: now)
@@ -133,6 +135,10 @@ public struct FailureDetector: Sendable {
         }
         lastPacketAt = now
         directives.append(.report(.late(by: due.duration(to: now))))
+    }
+
+    private func hasStalled(at now: Instant) -> Bool {
+        wakeAt.map { $0.advanced(byNanoseconds: nanoseconds.interval) < now } ?? false
     }
 
     // MARK: This node
@@ -156,7 +162,8 @@ public struct FailureDetector: Sendable {
         lastHeartbeatAt = now
         if claimCount == 0, !isSteady { farewellsLeft -= 1 }
         // Counted from when this heartbeat was due, so that small delays do not add up.
-        let next = max(due.advanced(by: timing.interval), now.advanced(by: timing.interval.scaled(1, over: 2)))
+        let next = max(
+            due.advanced(byNanoseconds: nanoseconds.interval), now.advanced(byNanoseconds: nanoseconds.interval / 2))
         nextHeartbeatAt = claimCount > 0 || isSteady || farewellsLeft > 0 ? next : nil
     }
 
@@ -166,6 +173,7 @@ public struct FailureDetector: Sendable {
     ) {
         let packet = makeHeartbeat(pauseMilliseconds: pauseMilliseconds)
         directives.append(.send(packet, to: .network))
+        guard unicastFallback.isActive(at: now) else { return }
         for name in membersWithoutMulticast(at: now) { directives.append(.send(packet, to: .unreached(name))) }
     }
 
@@ -175,7 +183,7 @@ public struct FailureDetector: Sendable {
     }
 
     private mutating func makeHeartbeat(pauseMilliseconds: UInt16 = 0) -> Packet {
-        let interval = UInt16(clamping: timing.interval.nanoseconds / 1_000_000)
+        let interval = UInt16(clamping: nanoseconds.interval / 1_000_000)
         let payload = HeartbeatPayload(
             claimCount: claimCount, digest: digest, intervalMilliseconds: interval,
             pauseMilliseconds: pauseMilliseconds, isSteady: isSteady && claimCount == 0)
@@ -192,8 +200,13 @@ public struct FailureDetector: Sendable {
     private mutating func handlePacket(
         _ packet: Packet, age: Duration, at now: Instant, _ directives: inout [Directive]
     ) {
+        guard packet.sender != name else { return }
+        if let heartbeat = UnnamedHeartbeat(packet), peers[packet.sender]?.instance == packet.instance,
+            recordIfRepeated(heartbeat, ageNanoseconds: age.nanoseconds, at: now)
+        {
+            return
+        }
         let heardAt = now.advanced(by: .zero - age)
-        guard !recordIfRepeatedHeartbeat(packet, at: heardAt), packet.sender != name else { return }
         if let aloneSince, aloneSince.duration(to: heardAt) > Self.isolationTimeout {
             for name in peers.keys { peers[name]?.excludeGapFromJitter() }
         }
@@ -243,13 +256,15 @@ public struct FailureDetector: Sendable {
         }
     }
 
-    /// Records a heartbeat that only shows that a healthy peer is still there, and returns whether `packet` is one.
-    /// Nearly all are, so this hashes no name and copies no peer.
-    private mutating func recordIfRepeatedHeartbeat(_ packet: Packet, at heardAt: Instant) -> Bool {
-        guard case .beat(let payload) = packet.body, aloneSince == nil,
-            let index = peers.values.firstIndex(where: { $0.instance == packet.instance }),
-            peers.keys[index] == packet.sender, peers.values[index].isUnchanged(by: payload),
-            peers.values[index].recordPacketIfNewer(packet, at: heardAt)
+    /// Records a heartbeat that only shows that a healthy peer is still there, and returns whether it is one. Nearly all
+    /// are. A caller may try this before `Event.received`, and send one `Event.timer` after any number of successes.
+    package mutating func recordIfRepeated(
+        _ heartbeat: UnnamedHeartbeat, ageNanoseconds: Int64, at now: Instant
+    ) -> Bool {
+        guard aloneSince == nil, !hasStalled(at: now) else { return false }
+        let heardAt = now.advanced(byNanoseconds: 0 &- ageNanoseconds)
+        guard let index = peers.values.firstIndex(where: { $0.instance == heartbeat.instance }),
+            peers.values[index].recordIfRepeated(heartbeat, at: heardAt)
         else { return false }
         lastPacketAt = max(lastPacketAt ?? heardAt, heardAt)
         return true
@@ -341,7 +356,7 @@ public struct FailureDetector: Sendable {
             probeNumber &+= 1
             directives.append(.send(makePacket(.inquiry(number: probeNumber, node: node)), to: .member(node)))
         }
-        guard let peer = peers[node], let due = peer.heartbeatDeadline(timing, isOwner: isKnownAddressOwner(node)),
+        guard let peer = peers[node], let due = peer.heartbeatDeadline(nanoseconds, isOwner: isKnownAddressOwner(node)),
             due <= now
         else { return }
         guard !mutations.contains(.skipsProbes) else { return declareUnreachable(node, at: now, &directives) }
@@ -424,7 +439,7 @@ public struct FailureDetector: Sendable {
     private mutating func updatePeerDeadline() {
         var next: Instant?
         for (name, peer) in peers {
-            let deadline = peer.heartbeatDeadline(timing, isOwner: isKnownAddressOwner(name))
+            let deadline = peer.heartbeatDeadline(nanoseconds, isOwner: isKnownAddressOwner(name))
             let due = peer.reprobeAt ?? deadline.map { due in max(due, peer.probeRound?.nextDeadline ?? due) }
             if let due { next = min(next ?? due, due) }
         }

@@ -22,12 +22,16 @@ extension HeartbeatPayload {
     private static let steadyBit: UInt16 = 0x8000
 
     init(from reader: inout ByteReader) throws(WireError) {
-        claimCount = try reader.read()
-        digest = try reader.read()
-        intervalMilliseconds = try reader.read()
-        pauseMilliseconds = try reader.read()
-        isSteady = claimCount == 0 && intervalMilliseconds & Self.steadyBit != 0
-        if isSteady { intervalMilliseconds &= ~Self.steadyBit }
+        self.init(
+            claimCount: try reader.read(), digest: try reader.read(), intervalField: try reader.read(),
+            pauseMilliseconds: try reader.read())
+    }
+
+    /// From the fields as they are in a packet.
+    init(claimCount: UInt32, digest: UInt64, intervalField: UInt16, pauseMilliseconds: UInt16) {
+        (self.claimCount, self.digest, self.pauseMilliseconds) = (claimCount, digest, pauseMilliseconds)
+        isSteady = claimCount == 0 && intervalField & Self.steadyBit != 0
+        intervalMilliseconds = isSteady ? intervalField & ~Self.steadyBit : intervalField
     }
 
     func write(to writer: inout ByteWriter) {

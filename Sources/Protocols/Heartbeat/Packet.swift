@@ -34,7 +34,7 @@ public struct Packet: Hashable, Sendable {
 }
 
 extension Packet {
-    private enum Kind: UInt8 {
+    enum Kind: UInt8 {
         case heartbeat = 1
         case probe = 2
         case probeReply = 3
@@ -43,10 +43,7 @@ extension Packet {
     /// Reads all of a packet.
     ///
     /// - Throws: `WireError` if it is cut short or too long, or of a version or kind that is not known.
-    public init(_ bytes: [UInt8]) throws(WireError) { try self.init(bytes, likelySender: nil) }
-
-    /// The same. If the sender has the name `likelySender`, a heartbeat takes no memory, however long that is.
-    package init(_ bytes: [UInt8], likelySender: String?) throws(WireError) {
+    public init(_ bytes: [UInt8]) throws(WireError) {
         var reader = ByteReader(bytes[...])
         let number = try reader.read(UInt8.self)
         guard let kind = Kind(rawValue: number) else { throw .invalid(field: "kind", value: UInt64(number)) }
@@ -54,8 +51,7 @@ extension Packet {
         guard version == Self.version else { throw .invalid(field: "version", value: UInt64(version)) }
         instance = try reader.read()
         counter = try reader.read()
-        sender =
-            if let likelySender, reader.skip(nodeName: likelySender) { likelySender } else { try reader.readNodeName() }
+        sender = try reader.readNodeName()
         switch kind {
         case .heartbeat: body = .beat(try HeartbeatPayload(from: &reader))
         case .probe: body = .inquiry(number: try reader.read(), node: try reader.readNodeName())
@@ -98,16 +94,5 @@ extension Packet {
         case .inquiry: .probe
         case .finding: .probeReply
         }
-    }
-}
-
-extension ByteReader {
-    /// Skips a node's name if it is `name`, and returns whether it is.
-    fileprivate mutating func skip(nodeName name: String) -> Bool {
-        var ahead = self
-        guard let length = try? ahead.read(UInt8.self), (try? ahead.read(Int(length)))?.elementsEqual(name.utf8) == true
-        else { return false }
-        self = ahead
-        return true
     }
 }

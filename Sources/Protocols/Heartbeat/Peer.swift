@@ -6,8 +6,8 @@ struct Peer: Hashable {
     private static let weight: Int64 = 4
     /// How many mean deviations a heartbeat may be late (RFC 6298).
     private static let deviations: Int64 = 4
-    private static let longestGap = Duration.seconds(1)
-    private static let shortestInterval = Duration.milliseconds(10)
+    private static let longestGapNanoseconds: Int64 = 1_000_000_000
+    private static let shortestIntervalNanoseconds: Int64 = 10_000_000
 
     let instance: UInt64
     private(set) var counter: UInt64
@@ -16,7 +16,7 @@ struct Peer: Hashable {
     var lastSeenAt: Instant
     private var lastHeartbeatAt: Instant?
     /// The jitter: the mean deviation of the gaps between heartbeats from the interval.
-    private var deviation = Duration.zero
+    private var deviationNanoseconds: Int64 = 0
     /// The end of the pause that it has asked for.
     private var pausedUntil: Instant?
     /// When to probe whether it is back. Set only once it has been declared unreachable.
@@ -49,30 +49,37 @@ struct Peer: Hashable {
         return true
     }
 
-    /// Whether a heartbeat with this `payload` has no news, and ends no doubt.
-    func isUnchanged(by payload: HeartbeatPayload) -> Bool {
-        payload == lastHeartbeat && hasExpectedDigest && probeRound == nil && !isUnreachable
+    /// Records a heartbeat of this daemon if it is newer than all before, has no news and ends no doubt. Returns whether
+    /// it is such a one.
+    mutating func recordIfRepeated(_ heartbeat: UnnamedHeartbeat, at now: Instant) -> Bool {
+        guard heartbeat.instance == instance, heartbeat.counter > counter, heartbeat.payload == lastHeartbeat,
+            hasExpectedDigest, case nil = probeRound, !isUnreachable
+        else { return false }
+        counter = heartbeat.counter
+        recordHeartbeat(heartbeat.payload, at: now)
+        lastSeenAt = max(lastSeenAt, now)
+        return true
     }
 
     /// When its next heartbeat is due; nil if none is, or if it is being probed. Another packet stands in only for that
     /// one heartbeat, which it may have overtaken: only a probe shows the node that its multicast is lost.
     private var nextHeartbeatAt: Instant? {
         guard let lastHeartbeat, lastHeartbeat.isRegular, probeRound == nil, !isUnreachable else { return nil }
-        return lastHeartbeatAt?.advanced(by: lastHeartbeat.interval)
+        return lastHeartbeatAt?.advanced(byNanoseconds: lastHeartbeat.intervalNanoseconds)
     }
 
     private mutating func recordHeartbeat(_ new: HeartbeatPayload, at now: Instant) {
         // A gap in which the node counted as unreachable is a fault, not a property of the link.
         if let last = lastHeartbeatAt, let lastHeartbeat, lastHeartbeat.isRegular, new.isRegular, !isUnreachable {
-            let gap = last.duration(to: now) - lastHeartbeat.interval
-            // So is the part of a gap beyond `longestGap`.
-            let error = min(gap < .zero ? .zero - gap : gap, Self.longestGap)
-            deviation += (error - deviation).scaled(1, over: Self.weight)
+            let due = last.advanced(byNanoseconds: lastHeartbeat.intervalNanoseconds)
+            // So is the part of a gap beyond the longest.
+            let error = min(Int64(clamping: (now.nanoseconds &- due.nanoseconds).magnitude), Self.longestGapNanoseconds)
+            deviationNanoseconds += (error - deviationNanoseconds) / Self.weight
         }
         lastHeartbeat = new
         lastHeartbeatAt = now
-        let pauseMilliseconds = min(Int(new.pauseMilliseconds), 5_000)
-        pausedUntil = pauseMilliseconds > 0 ? now.advanced(by: .milliseconds(pauseMilliseconds)) : nil
+        let pauseMilliseconds = min(Int64(new.pauseMilliseconds), 5_000)
+        pausedUntil = pauseMilliseconds > 0 ? now.advanced(byNanoseconds: pauseMilliseconds * 1_000_000) : nil
     }
 
     /// Whether it has sent no heartbeat yet, and was not declared unreachable either.
@@ -92,17 +99,21 @@ struct Peer: Hashable {
 
     /// When it becomes overdue; nil if no heartbeat is expected. A node that has sent none yet is expected to if it
     /// `isOwner`, as others say.
-    func heartbeatDeadline(_ timing: Timing, isOwner: @autoclosure () -> Bool) -> Instant? {
+    func heartbeatDeadline(_ timing: Timing.Nanoseconds, isOwner: @autoclosure () -> Bool) -> Instant? {
         guard isAnnouncing || !isUnreachable && (isSteady || lastHeartbeat == nil && isOwner()) else { return nil }
-        let due = lastSeenAt.advanced(by: heartbeatTimeout(timing))
+        let due = lastSeenAt.advanced(byNanoseconds: heartbeatTimeoutNanoseconds(timing))
         return pausedUntil.map { max($0, due) } ?? due
     }
 
     /// How long its heartbeats may be missing. Jitter makes this longer.
     func heartbeatTimeout(_ timing: Timing) -> Duration {
-        let interval = max(lastHeartbeat?.interval ?? timing.interval, Self.shortestInterval)
-        let regular = interval.scaled(timing.limitThousandths, over: 1_000)
-        return min(max(regular, interval + deviation.scaled(Self.deviations)), timing.longestLimit)
+        Duration(nanoseconds: heartbeatTimeoutNanoseconds(Timing.Nanoseconds(timing)))
+    }
+
+    private func heartbeatTimeoutNanoseconds(_ timing: Timing.Nanoseconds) -> Int64 {
+        let interval = max(lastHeartbeat?.intervalNanoseconds ?? timing.interval, Self.shortestIntervalNanoseconds)
+        let regular = interval / 1_000 * timing.limitThousandths
+        return min(max(regular, interval + deviationNanoseconds * Self.deviations), timing.longestLimit)
     }
 
     /// Leaves the present gap between heartbeats out of the mean deviation, because this node caused it.
@@ -116,7 +127,7 @@ struct Peer: Hashable {
 }
 
 extension HeartbeatPayload {
-    fileprivate var interval: Duration { Duration(nanoseconds: Int64(intervalMilliseconds) * 1_000_000) }
+    fileprivate var intervalNanoseconds: Int64 { Int64(intervalMilliseconds) * 1_000_000 }
     /// Whether another heartbeat follows after the interval.
     fileprivate var isRegular: Bool { (claimCount > 0 || isSteady) && pauseMilliseconds == 0 }
 }

@@ -30,3 +30,18 @@ public struct Timing: Hashable, Sendable {
     /// How long heartbeats may be missing before a node is probed, on a link without jitter.
     public var limit: Duration { interval.scaled(limitThousandths, over: 1_000) }
 }
+
+extension Timing {
+    /// The times that each heartbeat needs, as plain numbers: a `Duration` has 128 bits, and its arithmetic is slow.
+    struct Nanoseconds {
+        let interval: Int64
+        let limitThousandths: Int64
+        let longestLimit: Int64
+
+        init(_ timing: Timing) {
+            interval = timing.interval.nanoseconds
+            limitThousandths = timing.limitThousandths
+            longestLimit = timing.longestLimit.nanoseconds
+        }
+    }
+}

@@ -22,6 +22,8 @@ struct UnicastFallback: Hashable {
     }
 
     private var listeners: [String: Listener] = [:]
+    /// Until when any node gets heartbeats by unicast. It spares each heartbeat a search of the `listeners`.
+    private var activeUntil = Instant(nanoseconds: .min)
 
     /// Records that `node` has probed this one, and switches it to unicast if it does so too often.
     mutating func recordIncomingProbe(_ number: UInt32, from node: String, at now: Instant) {
@@ -31,14 +33,18 @@ struct UnicastFallback: Hashable {
         listener.number = number
         listener.probedAt = listener.probedAt.suffix(Self.probeThreshold - 1) + [now]
         if listener.probedAt.count == Self.probeThreshold, listener.probedAt[0].duration(to: now) <= Self.window {
-            listener.until = now.advanced(by: Self.fallbackDuration)
+            activeUntil = now.advanced(by: Self.fallbackDuration)
+            listener.until = activeUntil
         }
         listeners[node] = listener
     }
 
+    /// Whether any node may get heartbeats by unicast.
+    func isActive(at now: Instant) -> Bool { now < activeUntil }
+
     /// The nodes that get heartbeats by unicast, ascending.
     func nodesNeedingUnicast(at now: Instant) -> [String] {
-        guard !listeners.isEmpty else { return [] }
+        guard isActive(at: now) else { return [] }
         return listeners.filter { $0.value.until.map { now < $0 } ?? false }.keys.sorted()
     }
 }

@@ -44,9 +44,12 @@ import Wire
         #expect(try Packet(bytes) == packet)
     }
 
-    @Test(arguments: literal, ["pi1", "pi", "pi11", "pi2", "a"])
-    func aLikelySenderDoesNotChangeTheResult(literal: (packet: Packet, bytes: [UInt8]), name: String) throws {
-        #expect(try Packet(literal.bytes, likelySender: name) == literal.packet)
+    @Test(arguments: literal) func aHeartbeatReadsTheSameWithoutItsName(packet: Packet, bytes: [UInt8]) {
+        func read(_ bytes: [UInt8]) -> UnnamedHeartbeat? { bytes.withUnsafeBytes { UnnamedHeartbeat($0) } }
+        #expect(read(bytes) == UnnamedHeartbeat(packet))
+        for count in bytes.indices { #expect(read(Array(bytes[..<count])) == nil) }
+        #expect(read(bytes + [0]) == nil)
+        #expect(read([bytes[0], 2] + bytes.dropFirst(2)) == nil, "another version")
     }
 
     @Test(arguments: literal) func aTruncatedOrOverlongPacketIsRefused(packet: Packet, bytes: [UInt8]) {

@@ -161,14 +161,14 @@ import Wire
         var buffer = [UInt8](repeating: 0, count: 16)
         try sender.send([1], to: receiver.address)
         try wait(receiver.rawValue)
-        #expect(try receiver.receive(into: &buffer)?.age == .zero)
+        #expect(try receiver.receive(into: &buffer)?.ageNanoseconds == 0)
         try receiver.tellAges()
         var age = Duration.zero
         // The kernel begins to note the times some while after the first socket has asked for them.
         for _ in 0..<100 where age < .milliseconds(50) {
             try sender.send([2], to: receiver.address)
             usleep(50_000)
-            age = try #require(try receiver.receive(into: &buffer)?.age)
+            age = .nanoseconds(try #require(try receiver.receive(into: &buffer)?.ageNanoseconds))
         }
         #expect((.milliseconds(50)...(.seconds(2))).contains(age))
     }

@@ -19,6 +19,8 @@ final class HeartbeatDriver {
     private var rng: PRNG
     /// Events that wait while another is handled: a report may cause the next event immediately.
     private var events = Mailbox<Heartbeat.Event>()
+    /// Whether the timer's handler is reading heartbeats. It sends `Event.timer` afterwards.
+    private var isTimerRunning = false
     /// These two keep their memory from one heartbeat to the next.
     private var directives: [Heartbeat.Directive] = []
     private var packetWriter = ByteWriter()
@@ -35,10 +37,20 @@ final class HeartbeatDriver {
         // taken over.
         timer = try loop.timer(priority: -50) { [unowned self] in
             // First, so that no node is declared dead because of unread heartbeats.
+            isTimerRunning = true
             readMulticast()
             if let due = detector.peerDeadline, due <= loop.now { readAll() }
+            isTimerRunning = false
             handle(.timer)
         }
+    }
+
+    /// Records `heartbeat` if it only repeats its sender's last one, and returns whether it does.
+    func recordIfRepeated(_ heartbeat: UnnamedHeartbeat, ageNanoseconds: Int64) -> Bool {
+        guard !events.isBusy, detector.recordIfRepeated(heartbeat, ageNanoseconds: ageNanoseconds, at: loop.now)
+        else { return false }
+        if !isTimerRunning { handle(.timer) }
+        return true
     }
 
     /// Passes an event to the failure detector, and executes its directives.

@@ -9,9 +9,9 @@ internal import Wire
 /// until `receive` is called or `rest` is over. Each is reported with its age.
 final class GroupPort {
     private let loop: Loop
-    private let rest: Duration
+    private let restNanoseconds: Int64
     private let group: SocketAddress
-    private let onDatagram: (ArraySlice<UInt8>, SocketAddress, Duration) -> Void
+    private let onDatagram: (ArraySlice<UInt8>, SocketAddress, _ ageNanoseconds: Int64) -> Void
     private var timer: Timer?
     private var socket: Socket?
     private var interfaces: Set<UInt32> = []
@@ -40,11 +40,11 @@ final class GroupPort {
     /// - Throws: `Errno` if the loop takes no timer.
     init(
         _ loop: Loop, group: SocketAddress, rest: Duration,
-        onDatagram: @escaping (ArraySlice<UInt8>, SocketAddress, Duration) -> Void
+        onDatagram: @escaping (ArraySlice<UInt8>, SocketAddress, _ ageNanoseconds: Int64) -> Void
     ) throws(Errno) {
         self.loop = loop
         self.group = group
-        self.rest = rest
+        restNanoseconds = rest.nanoseconds
         self.onDatagram = onDatagram
         timer = try loop.timer { [unowned self] in
             if !receive() { socket?.source?.resume() }
@@ -88,11 +88,11 @@ final class GroupPort {
         for _ in 0..<TransportLimit.datagramsPerTurn {
             guard let socket, let reception = try? socket.datagrams.receive(into: &incoming) else { break }
             isEmpty = false
-            onDatagram(incoming[..<reception.count], reception.source, reception.age)
+            onDatagram(incoming[..<reception.count], reception.source, reception.ageNanoseconds)
         }
         guard !isEmpty else { return false }
         socket?.source?.suspend()
-        timer?.arm(at: loop.now.advanced(by: rest))
+        timer?.arm(at: loop.now.advanced(byNanoseconds: restNanoseconds))
         return true
     }
 }

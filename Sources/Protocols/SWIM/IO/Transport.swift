@@ -11,6 +11,9 @@ public final class Transport {
     public var onTrouble: (Errno?) -> Void = { _ in }
     /// Gets the messages that others have sent by `sendDirectly` or `sendToNetwork`, with their source and age.
     public var onDirect: ([UInt8], SocketAddress, Duration) -> Void = { _, _, _ in }
+    /// Is offered each direct message of a member first, with its age in nanoseconds. Returns true if `onDirect` need
+    /// not get it.
+    package var intercept: (UnsafeRawBufferPointer, SocketAddress, Int64) -> Bool = { _, _, _ in false }
     /// Decides whether the gossip talks to the host at an address. Gets what that host says about members, if anything.
     /// Direct messages are not affected.
     public var admits: (SocketAddress, [Alive]) -> Bool = { _, _ in true }
@@ -89,7 +92,7 @@ public final class Transport {
         guard address.address.family == .ipv4 else { return }
         groupPort = try GroupPort(loop, group: SocketAddress(Self.group, port: address.port), rest: networkRest) {
             [unowned self] bytes, source, age in
-            receive(bytes, from: source, age: age)
+            receive(bytes, from: source, ageNanoseconds: age)
         }
     }
 
@@ -194,7 +197,8 @@ public final class Transport {
         }
     }
 
-    private func receive(_ bytes: ArraySlice<UInt8>, from source: SocketAddress, age: Duration = .zero) {
+    private func receive(_ bytes: ArraySlice<UInt8>, from source: SocketAddress, ageNanoseconds: Int64 = 0) {
+        var age: Duration { Duration(nanoseconds: ageNanoseconds) }
         do throws(SWIMError) {
             try keys.decrypt(bytes, from: source, at: loop.now, into: &plaintext)
             // Most datagrams are heartbeats, which need no decoder and no memory.
@@ -202,6 +206,10 @@ public final class Transport {
                 Self.directKinds.contains(plaintext[1])
             else { return receive(try Codec.decode(plaintext: plaintext[...]), from: source, age: age) }
             counters.received += 1
+            let isIntercepted = plaintext.withUnsafeBytes {
+                isMember(at: source) && intercept(UnsafeRawBufferPointer(rebasing: $0[1...]), source, ageNanoseconds)
+            }
+            guard !isIntercepted else { return }
             plaintext.remove(at: 0)
             onDirect(plaintext, source, age)
             if !isMember(at: source) { handle([], from: source) }
