@@ -20,13 +20,19 @@ package enum Lifecycle: Sendable {
     /// The state before `leaving`; otherwise the current one.
     private var stateBeforeLeaving: Lifecycle { if case .leaving(_, from: let before) = self { before } else { self } }
 
+    /// Whether the state is `current`, or was when the daemon began to leave.
     package var isCurrent: Bool { if case .current = stateBeforeLeaving { true } else { false } }
+    /// The same for `offline`.
     package var isOffline: Bool { if case .offline = stateBeforeLeaving { true } else { false } }
+    /// The same for `duplicateName`.
     package var hasDuplicateName: Bool { if case .duplicateName = stateBeforeLeaving { true } else { false } }
+    /// Whether the state is `ended`.
     package var hasEnded: Bool { if case .ended = self { true } else { false } }
+    /// Whether the daemon is handing its addresses over, or has ended.
     package var isLeaving: Bool { shutdown != nil || hasEnded }
     /// Whether this node takes part in the elections.
     package var isParticipating: Bool { isCurrent || isOffline }
+    /// The state as the features and the status see it.
     package var phase: DaemonPhase {
         isLeaving ? .leaving : isCurrent ? .current : hasDuplicateName ? .duplicateName : .starting
     }

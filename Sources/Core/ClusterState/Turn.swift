@@ -4,8 +4,11 @@ import Wire
 /// One call of `LoadBalancer.handle`: its time and randomness, the directives that it collects, and what has to be
 /// reconciled because of the event.
 package struct Turn {
+    /// When the event is handled.
     package let now: Instant
+    /// The source of all randomness, so that a seed repeats a run.
     package var rng: PRNG
+    /// What the shell has to do, in order.
     package private(set) var directives: [Directive] = []
     /// What the event has changed in the `ClusterView`.
     package var changes: Set<ViewPart> = []
@@ -13,8 +16,10 @@ package struct Turn {
     private var marked: Set<IPAddress> = []
     /// Whether every address is marked.
     package private(set) var areAllMarked = false
+    /// Whether the eligible nodes have to be determined again.
     package private(set) var areNodesMarked = false
 
+    /// A turn in which nothing has happened yet.
     package init(at now: Instant, using rng: PRNG) {
         self.now = now
         self.rng = rng
@@ -72,6 +77,7 @@ package struct Turn {
     /// Marks `address` for reconciling: which node announces it, and how.
     package mutating func markAddressToReconcile(_ address: IPAddress) { marked.insert(address) }
 
+    /// The same for several addresses.
     package mutating func markAddressesToReconcile(_ addresses: [IPAddress]) { marked.formUnion(addresses) }
 
     /// Marks every address.

@@ -11,17 +11,22 @@ package enum YAML {
 
     /// A place in a text; lines and columns (characters) count from 1.
     package struct Location: Hashable, Comparable, Sendable, CustomStringConvertible {
+        /// The number of the line.
         package var line: Int
+        /// The number of the character in that line.
         package var column: Int
 
+        /// The place at `column` of `line`.
         package init(line: Int, column: Int) { (self.line, self.column) = (line, column) }
 
         static let start = Location(line: 1, column: 1)
 
+        /// Whether `left` comes first in the text.
         package static func < (left: Location, right: Location) -> Bool {
             (left.line, left.column) < (right.line, right.column)
         }
 
+        /// Such as "3:14".
         package var description: String { "\(line):\(column)" }
     }
 
@@ -44,9 +49,12 @@ package enum YAML {
 
     /// One node of the tree.
     package struct Node: Hashable, Sendable {
+        /// Where the node begins.
         package var location: Location
+        /// Its value or its children.
         package var content: Content
 
+        /// A node with `content` that begins at `location`.
         package init(location: Location, content: Content) { (self.location, self.content) = (location, content) }
     }
 
@@ -59,10 +67,14 @@ package enum YAML {
 
     /// A key of a mapping and its value. Keys of one mapping differ in their text.
     package struct Entry: Hashable, Sendable {
+        /// The key's text.
         package var key: String
+        /// Where the key begins.
         package var keyLocation: Location
+        /// The node that the key maps to.
         package var value: Node
 
+        /// An entry that maps `key` to `value`.
         package init(key: String, keyLocation: Location, value: Node) {
             (self.key, self.keyLocation, self.value) = (key, keyLocation, value)
         }

@@ -29,6 +29,7 @@ package struct KernelSettings: Hashable {
             && links.contains { $0.isUsable && read(of: $0.interface.name)?.isStrict != true }
     }
 
+    /// The settings of the interface `name`; nil if they cannot be read.
     package static func read(of name: String) -> KernelSettings? {
         /// The values for the interface and for `all`.
         func pair(_ key: String) -> (Int, Int)? {
@@ -47,10 +48,12 @@ package struct KernelSettings: Hashable {
             hasIPv6: number("net/ipv6/conf/\(name)/disable_ipv6") == 0)
     }
 
+    /// The number in a file below /proc/sys; nil if there is none.
     package static func number(_ key: String) -> Int? {
         text("/proc/sys/\(key)").flatMap { Int($0.filter { !$0.isWhitespace }) }
     }
 
+    /// The contents of a file; nil if it cannot be read.
     package static func text(_ path: String) -> String? {
         (try? File.read(path, limit: 1 << 20)).map { String(decoding: $0, as: UTF8.self) }
     }

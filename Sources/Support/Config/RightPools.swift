@@ -7,9 +7,11 @@ import YAMLParser
 package struct RightPools: Sendable {
     /// The active part of a text, and the errors in the rest of it.
     package struct Reading {
+        /// The pools that are active.
         package var pools: Pools
         /// The text that means these pools.
         package var text: String
+        /// The errors in the parts that keep their previous version.
         package var problems: [PoolsProblem] = []
     }
 
@@ -18,6 +20,7 @@ package struct RightPools: Sendable {
     /// The manifests of custom resources.
     private var manifests: [String: String] = [:]
 
+    /// No valid version of any part is known yet.
     package init() {}
 
     // MARK: A text
