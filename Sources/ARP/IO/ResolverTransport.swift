@@ -5,8 +5,10 @@ public import Wire
 /// Executes a `Resolver`'s directives. It has a packet socket for each interface and address family with a query, which
 /// closes after a while without queries.
 public final class ResolverTransport {
-    /// Closing a packet socket takes a thread, so it is kept for a query that recurs each second.
-    private static let lingerTime = Duration.seconds(2)
+    /// Closing a packet socket takes a thread, so it is kept for the queries that recur about every ten seconds.
+    private static let lingerTime = Duration.seconds(15)
+    /// The same for one that overhears requests. That is enough for a query that recurs each second.
+    private static let overhearingLingerTime = Duration.seconds(2)
 
     private let loop: Loop
     private let onReport: (Resolver.Report) -> Void
@@ -32,7 +34,7 @@ public final class ResolverTransport {
         timer = try loop.timer { [unowned self] in
             receiveWaiting()
             runResolver(on: .timer)
-            closer?.arm(at: loop.now.advanced(by: Self.lingerTime))
+            closer?.arm(at: loop.now.advanced(by: isOverhearing ? Self.overhearingLingerTime : Self.lingerTime))
         }
         closer = try loop.timer(slack: .seconds(1)) { [unowned self] in closeUnusedPorts() }
     }
