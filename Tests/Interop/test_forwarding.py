@@ -236,6 +236,16 @@ def test_forwarding_is_switched_off(site: PodCluster, key: str, family: int, whe
         node.host.namespace.run("sysctl", "-w", f"{key}=1")
 
 
+def test_kube_proxy_keeps_the_connection_for_its_health_check(site: PodCluster) -> None:
+    def connections() -> str:
+        listed = site.lan.nodes[NFTABLES].namespace.run("ss", "-Htn", "state", "established", "dport", "10256")
+        return " ".join(line.split()[2] for line in listed.stdout.splitlines())
+
+    first = eventually("a connection to kube-proxy", connections)
+    time.sleep(7)
+    assert connections() == first
+
+
 @pytest.mark.parametrize(
     ("node", "command", "problem"),
     [

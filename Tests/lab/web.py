@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import socket
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -10,20 +11,28 @@ from .namespace import Namespace
 
 
 class Web:
-    """Serves `hello from NAME` on every path of `port` in a namespace, from `start` to `close`."""
+    """Serves `hello from NAME` on every path of `port` in a namespace, from `start` to `close`. With `keeps_alive`
+    it keeps connections open and sends each response in one piece, as kube-proxy does."""
 
-    def __init__(self, name: str, namespace: Namespace, port: int = 8080) -> None:
+    def __init__(self, name: str, namespace: Namespace, port: int = 8080, keeps_alive: bool = False) -> None:
         self.name = name
         self.page = f"hello from {name}\n"
         page = self.page.encode()
+        connections: set[socket.socket] = set()
+        self._connections = connections
 
         class Handler(BaseHTTPRequestHandler):
             """Answers each GET with the page."""
 
+            if keeps_alive:
+                protocol_version, wbufsize = "HTTP/1.1", -1
+
             def handle(self) -> None:
                 """A client may be gone before it has its page, as after Ctrl-C."""
+                connections.add(self.connection)
                 with contextlib.suppress(ConnectionError):
                     super().handle()
+                connections.discard(self.connection)
 
             def do_GET(self) -> None:
                 """The page."""
@@ -53,3 +62,6 @@ class Web:
             self._server.shutdown()
             self._thread.join(5)
         self._server.server_close()
+        for connection in list(self._connections):
+            with contextlib.suppress(OSError):
+                connection.shutdown(socket.SHUT_RDWR)

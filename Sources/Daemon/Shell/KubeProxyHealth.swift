@@ -16,8 +16,7 @@ final class KubeProxyHealth {
     /// The addresses to ask at. By default kube-proxy also listens on other addresses, but k3s has it listen on these
     /// alone.
     private static let hosts = [IPAddress("127.0.0.1"), IPAddress("::1")].compactMap { $0 }
-    private static let request =
-        "GET /healthz HTTP/1.1\r\nHost: localhost\r\nUser-Agent: lbd\r\nConnection: close\r\n\r\n"
+    private static let request = "GET /healthz HTTP/1.1\r\nHost: localhost\r\nUser-Agent: lbd\r\n\r\n"
 
     let rules: KubeProxyRules?
     /// Gets whether a request has had no response for a whole period, after each change.
@@ -28,6 +27,8 @@ final class KubeProxyHealth {
     private let onChange: (Bool) -> Void
     private var timer: EventLoop.Timer?
     private var pendingProbe: TCPProbe?
+    /// The connection of the last healthy response. A new one costs more than the request does.
+    private var keptProbe: TCPProbe?
     private var askedAt = Instant.zero
     private var isHealthy: Bool?
 
@@ -55,21 +56,30 @@ final class KubeProxyHealth {
             reportHealthAndDetectRules(false)
         }
         askedAt = loop.now
-        requestHealthz(from: Self.hosts[...])
+        guard let probe = keptProbe else { return requestHealthz(from: Self.hosts[...]) }
+        keptProbe = nil
+        probe.reset()
+        // kube-proxy may have closed it, so only a new connection can show a failure.
+        awaitResponse(to: probe, fallingBackTo: Self.hosts[...])
     }
 
     /// Sends the request to the first of `hosts`, and if that fails to the next.
     private func requestHealthz(from hosts: ArraySlice<IPAddress>) {
         guard let host = hosts.first else { return reportHealthAndDetectRules(false) }
         let probe = TCPProbe(SocketAddress(host, port: port), request: Self.request)
+        awaitResponse(to: probe, fallingBackTo: hosts.dropFirst())
+    }
+
+    private func awaitResponse(to probe: TCPProbe, fallingBackTo hosts: ArraySlice<IPAddress>) {
         pendingProbe = probe
         probe.wait(on: loop) { [unowned self] answer in
-            pendingProbe = nil
             let status = (try? answer.get()) ?? ""
             if status.hasPrefix("HTTP/1."), status.hasSuffix(" 200") {
+                (keptProbe, pendingProbe) = (pendingProbe, nil)
                 reportHealthAndDetectRules(true)
             } else {
-                requestHealthz(from: hosts.dropFirst())
+                pendingProbe = nil
+                requestHealthz(from: hosts)
             }
         }
     }

@@ -39,8 +39,12 @@ public final class TCPProbe {
         connect()
     }
 
+    /// Forgets the result, so that `wait` sends the request on the same connection again. If the last reply did not
+    /// arrive in one piece, the result is a part of that one.
+    package func reset() { (source, hasAsked, reply, result) = (nil, false, [], nil) }
+
     private func connect() {
-        (source, hasAsked, reply, result) = (nil, false, [], nil)
+        reset()
         do throws(Errno) {
             socket = try TCPSocket(connectingTo: peer, with: options)
         } catch {

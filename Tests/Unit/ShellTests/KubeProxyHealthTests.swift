@@ -20,6 +20,9 @@ import Wire
 
         let listener: TCPListener
         var answer: String?
+        /// Whether it closes a connection after the answer. kube-proxy does not.
+        var closes = false
+        var connectionCount: Int { peers.count }
         private(set) var requests: [String] = []
         private var source: IOSource?
         private var peers: [Peer] = []
@@ -53,6 +56,7 @@ import Wire
                 }
                 requests.append(String(decoding: buffer[..<count], as: UTF8.self))
                 if let answer { _ = try? peer.socket.send(Array(answer.utf8)[...]) }
+                if closes { try? peer.socket.finishSending() }
             }
         }
     }
@@ -82,6 +86,19 @@ import Wire
         server.answer = Self.answer("503 Service Unavailable")
         try wait(loop) { told.count == 2 }
         #expect(told == [true, false])
+        withExtendedLifetime(health) {}
+    }
+
+    @Test(arguments: [false, true]) func aConnectionIsKeptUntilTheServerClosesIt(closes: Bool) throws {
+        let loop = try Loop()
+        let server = try Server(Self.answer("200 OK"))
+        server.closes = closes
+        try server.open(on: loop)
+        var told: [Bool] = []
+        let health = try KubeProxyHealth(loop: loop, port: server.listener.address.port) { told.append($0) }
+        try wait(loop) { server.requests.count >= 3 }
+        #expect(server.requests.count >= 3 && told == [true])
+        #expect(closes ? server.connectionCount > 1 : server.connectionCount == 1)
         withExtendedLifetime(health) {}
     }
 

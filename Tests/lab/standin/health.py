@@ -17,5 +17,5 @@ def healthy_proxies(lan: Lan) -> Iterator[None]:
     with contextlib.ExitStack() as servers:
         for host in lan.nodes.values():
             for port in _PORTS:
-                servers.callback(Web("kube-proxy", host.namespace, port).start().close)
+                servers.callback(Web("kube-proxy", host.namespace, port, keeps_alive=True).start().close)
         yield
