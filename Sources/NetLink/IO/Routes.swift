@@ -10,7 +10,7 @@ public enum Routes {
     /// The same for IPv6: 3fff::1 of RFC 9637.
     private static let nowhere6 = IPv6Address(high: 0x3FFF << 48, low: 1)
     /// The size of the receive buffer; the message about a route has about 100 bytes.
-    private static let bufferBytes = 4096
+    static let bufferBytes = 4096
 
     /// The gateways of the default routes on these interfaces, each with the interface by which the kernel reaches it
     /// when it is free to choose; an interface without such a route has none. This does not wait: the kernel answers a
@@ -46,13 +46,7 @@ public enum Routes {
     ///
     /// - Throws: `Errno` if the kernel gives no socket.
     public static func nextHops(to destinations: Set<IPAddress>) throws(Errno) -> [IPAddress: NextHop] {
-        let socket = try NetlinkSocket(groups: 0, receiveBufferBytes: Int32(bufferBytes))
-        var hops: [IPAddress: NextHop] = [:]
-        for destination in destinations {
-            let answer = try socket.request([.routeRequest(to: destination, sequence: 0)]).first
-            if answer?.type == Message.Kind.newRoute { hops[destination] = try? NextHop(answer?.payload ?? []) }
-        }
-        return hops
+        try RouteReader().nextHops(to: destinations)
     }
 
     /// The kind of a virtual interface, such as `veth` or `bridge`; nil for a physical one.

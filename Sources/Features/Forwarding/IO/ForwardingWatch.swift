@@ -23,6 +23,7 @@ package final class ForwardingWatch: Feature {
     private let table = KernelTable(Observer.tableName, isOwned: false)
     /// For the readings; nil on a kernel without netfilter.
     private let tables = try? NFTables.open()
+    private let reader = KernelReader()
     private var timer: Timer?
     private var instance: DataPathChecker?
     private var isProxyHealthy = false
@@ -116,7 +117,7 @@ package final class ForwardingWatch: Feature {
     private func read() {
         timer?.arm(at: host.loop.now.advanced(by: DataPathChecker.period))
         guard let targets = instance?.targets,
-            var reading = try? Kernel.read(targets, nodeName: nodeName, uplinks: uplinks, tables)
+            var reading = try? reader.read(targets, nodeName: nodeName, uplinks: uplinks, tables)
         else { return }
         (reading.isProxyHealthy, reading.outcomes) = (isProxyHealthy, attempts.compactMapValues(\.outcome))
         (reading.translations, translations, attempts) = (translations, [:], [:])
