@@ -78,15 +78,10 @@ public struct FailureDetector: Sendable {
 
     /// Handles an event and returns what to do about it, in order.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
+        if case .timer = event, let (packet, wakeAt) = takeRoutineHeartbeat(at: now) {
+            return [.send(packet, to: .network), .wake(at: wakeAt)]
+        }
         var directives: [Directive] = []
-        handle(event, at: now, using: &rng, appendingTo: &directives)
-        return directives
-    }
-
-    /// The same for a caller that reuses the array. A heartbeat that changes nothing then allocates nothing.
-    package mutating func handle(
-        _ event: Event, at now: Instant, using rng: inout PRNG, appendingTo directives: inout [Directive]
-    ) {
         restartTimeoutsIfSelfStalled(at: now, &directives)
         switch event {
         case .claims(let count, let digest):
@@ -123,6 +118,7 @@ public struct FailureDetector: Sendable {
             updatePeerDeadline()
         }
         requestNextWakeUp(&directives)
+        return directives
     }
 
     /// Detects from a late timer that this process was stopped or starved, and restarts all peers' timeouts.
@@ -159,6 +155,23 @@ public struct FailureDetector: Sendable {
     private mutating func sendHeartbeatIfDue(at now: Instant, _ directives: inout [Directive]) {
         guard let due = nextHeartbeatAt, due <= now else { return }
         if !mutations.contains(.sendsNoHeartbeats) { broadcastHeartbeat(at: now, &directives) }
+        scheduleHeartbeat(after: due, at: now)
+    }
+
+    /// Handles `Event.timer` if its only directives are to multicast a heartbeat and to wake again, as nearly always. A
+    /// caller may try this before it sends the event.
+    package mutating func takeRoutineHeartbeat(at now: Instant) -> (packet: Packet, wakeAt: Instant)? {
+        guard let due = nextHeartbeatAt, due <= now, claimCount > 0 || isSteady, !hasStalled(at: now),
+            !unicastFallback.isActive(at: now), !mutations.contains(.sendsNoHeartbeats)
+        else { return nil }
+        updatePeerDeadline()
+        guard !hasOverduePeer(at: now) else { return nil }
+        scheduleHeartbeat(after: due, at: now)
+        wakeAt = nextDeadline
+        return wakeAt.map { (makeHeartbeat(), $0) }
+    }
+
+    private mutating func scheduleHeartbeat(after due: Instant, at now: Instant) {
         lastHeartbeatAt = now
         if claimCount == 0, !isSteady { farewellsLeft -= 1 }
         // Counted from when this heartbeat was due, so that small delays do not add up.
@@ -446,10 +459,10 @@ public struct FailureDetector: Sendable {
         peerDeadline = next
     }
 
+    private var nextDeadline: Instant? { peerDeadline.map { min($0, nextHeartbeatAt ?? $0) } ?? nextHeartbeatAt }
+
     private mutating func requestNextWakeUp(_ directives: inout [Directive]) {
-        guard let next = peerDeadline.map({ min($0, nextHeartbeatAt ?? $0) }) ?? nextHeartbeatAt, next != wakeAt else {
-            return
-        }
+        guard let next = nextDeadline, next != wakeAt else { return }
         wakeAt = next
         directives.append(.wake(at: next))
     }

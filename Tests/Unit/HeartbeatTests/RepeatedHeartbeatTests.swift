@@ -3,7 +3,7 @@ import Wire
 
 @testable import Heartbeat
 
-/// The short path by which the daemon records heartbeats without an event.
+/// The short paths by which the daemon sends and records heartbeats without an event.
 @Suite struct RepeatedHeartbeatTests {
     private static let payload = HeartbeatPayload(claimCount: 1, digest: 7, intervalMilliseconds: 80)
 
@@ -56,6 +56,17 @@ import Wire
     @Test mutating func theHeartbeatOfAnOverdueNodeNeedsAnEvent() throws {
         handle(.timer, at: 192)
         #expect(try !record(Self.packet(counter: 2), at: 200))
+    }
+
+    @Test mutating func thisNodesOwnHeartbeatNeedsNoEventUntilAPeerIsOverdue() throws {
+        handle(.claims(count: 1, digest: 5), at: 0)
+        #expect(detector.takeRoutineHeartbeat(at: Self.instant(79)) == nil)
+        for (due, next) in [(80, 160), (160, 192)] as [(Int64, Int64)] {
+            let routine = detector.takeRoutineHeartbeat(at: Self.instant(due))
+            #expect(routine?.wakeAt == Self.instant(next))
+            #expect(routine?.packet.body == .beat(HeartbeatPayload(claimCount: 1, digest: 5, intervalMilliseconds: 80)))
+        }
+        #expect(detector.takeRoutineHeartbeat(at: Self.instant(240)) == nil)
     }
 
     /// Otherwise the gap would count as jitter of the link.

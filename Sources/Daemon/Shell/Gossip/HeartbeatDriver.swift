@@ -21,8 +21,7 @@ final class HeartbeatDriver {
     private var events = Mailbox<Heartbeat.Event>()
     /// Whether the timer's handler is reading heartbeats. It sends `Event.timer` afterwards.
     private var isTimerRunning = false
-    /// These two keep their memory from one heartbeat to the next.
-    private var directives: [Heartbeat.Directive] = []
+    /// Keeps its memory from one heartbeat to the next.
     private var packetWriter = ByteWriter()
 
     /// `instance` distinguishes this process from earlier and later ones.
@@ -41,7 +40,9 @@ final class HeartbeatDriver {
             readMulticast()
             if let due = detector.peerDeadline, due <= loop.now { readAll() }
             isTimerRunning = false
-            handle(.timer)
+            guard let (packet, wakeAt) = detector.takeRoutineHeartbeat(at: loop.now) else { return handle(.timer) }
+            encodeAndSend(packet, to: .network)
+            timer?.arm(at: wakeAt)
         }
     }
 
@@ -57,14 +58,9 @@ final class HeartbeatDriver {
     func handle(_ event: Heartbeat.Event) {
         var next = events.begin(with: event)
         while let event = next {
-            if !directives.isEmpty { directives.removeAll(keepingCapacity: true) }
-            detector.handle(event, at: loop.now, using: &rng, appendingTo: &directives)
-            for directive in directives {
+            for directive in detector.handle(event, at: loop.now, using: &rng) {
                 switch directive {
-                case .send(let packet, to: let audience):
-                    packetWriter.removeAll()
-                    packet.write(to: &packetWriter)
-                    send(packetWriter.bytes, audience)
+                case .send(let packet, to: let audience): encodeAndSend(packet, to: audience)
                 case .wake(at: let instant): timer?.arm(at: instant)
                 case .report(let report): onReport(report)
                 }
@@ -72,5 +68,11 @@ final class HeartbeatDriver {
             events.end()
             next = events.begin()
         }
+    }
+
+    private func encodeAndSend(_ packet: Heartbeat.Packet, to audience: Audience) {
+        packetWriter.removeAll()
+        packet.write(to: &packetWriter)
+        send(packetWriter.bytes, audience)
     }
 }
