@@ -27,9 +27,9 @@ extension LoadBalancer {
         return state.cluster.services[service.metadata.key] == service && !layer2.awaitsViewConfirmation
     }
 
-    /// Whether `event` may be no more than the renewal of a daemon's or the leader's Lease, while all is well. Most
+    /// Whether all is well, and `event` may be no more than the renewal of a Lease or the result of a reply check. Most
     /// events of an idle cluster are.
-    func isLeaseRenewalWhileHealthy(_ event: Event) -> Bool {
+    func isRoutineWhileHealthy(_ event: Event) -> Bool {
         guard lastStatus?.problems.isEmpty == true, state.lifecycle.phase == .current, nodes.freshness.isCurrent else {
             return false
         }
@@ -37,6 +37,8 @@ extension LoadBalancer {
         case .change(.upserted(.lease(let lease))):
             return lease.metadata.key.name == Lease.leaderName || lease.metadata.key.name.hasPrefix(Lease.nodePrefix)
         case .wrote(let id, .done): return [.controllerLease, .nodeLease].contains(api.outbox.purpose(of: id))
+        case .asked(.answered(let probe, by: _)): return layer2.isReplyCheck(probe)
+        case .posted(let bytes): return DirectMessage.isReplyCheckReport(bytes) && !layer2.isProbingOwners
         default: return false
         }
     }

@@ -52,10 +52,10 @@ public struct LoadBalancer: Sendable {
         allocation.stepDownIfRenewalOverdue(in: &turn)
         if let wakeAt { resyncIfPausedTooLong(wakeAt.duration(to: now), in: &turn) }
         var canWait = canDeferWork(after: event, at: now)
-        let isRenewal = isLeaseRenewalWhileHealthy(event)
+        let isRoutine = isRoutineWhileHealthy(event)
         dispatch(event, in: &turn)
-        // A renewal that has changed nothing else only moves deadlines.
-        if isRenewal, turn.isEmpty, case let deadlines = deadlines, deadlines.allSatisfy({ $0 > now }) {
+        // A routine event that has changed nothing else only moves deadlines.
+        if isRoutine, turn.isEmpty, case let deadlines = deadlines, deadlines.allSatisfy({ $0 > now }) {
             setWakeTimer(toEarliestOf: deadlines, in: &turn)
             canWait = true
         }

@@ -116,8 +116,8 @@ struct DaemonLeases {
             lease: lease, changedAt: turn.now, renewedAt: old == nil ? nil : turn.now,
             writtenAfter: old == nil ? nil : writtenAfter, attributes: same?.attributes ?? NodeAttributes(text),
             version: same?.version ?? AttributesVersion(inAnnotation: text))
-        // A mere renewal shows that a node lives, which is news only if its gossip does not reach this one.
-        if same?.isExpired != false || !isInGossip { turn.markEligibleNodesStale() }
+        // A mere renewal shows that a node lives, which is news only for another one whose gossip does not arrive.
+        if same?.isExpired != false || !isInGossip && name != nodeName { turn.markEligibleNodesStale() }
         if old?.isExpired ?? true { turn.log(.notice, .peerAlive, "node \"\(name)\" is alive", node: name) }
     }
 

@@ -51,6 +51,9 @@ package struct DirectMessage: Hashable, Sendable {
         self.body = body
     }
 
+    /// Whether `bytes` begin as a `Body.replyCheckReport` does.
+    package static func isReplyCheckReport(_ bytes: [UInt8]) -> Bool { bytes.first == Kind.replyCheckReport.rawValue }
+
     /// Reads a whole message.
     ///
     /// - Throws: `WireError` where it is cut short or too long, or of a version or kind that is not known.

@@ -1,9 +1,11 @@
+import ARP
 import KubeWatch
 import SWIM
 import Testing
 import Wire
 
 @testable import Balancer
+@testable import Layer2
 @testable import Membership
 
 /// While all is well, the renewal of a Lease only moves deadlines.
@@ -39,6 +41,27 @@ import Wire
         var rig = try follower()
         #expect(!runsDueWork(&rig) { $0.putLease("lbd-controller") { _ in } })
         #expect(!runsDueWork(&rig) { $0.renew("pi2") })
+        #expect(!runsDueWork(&rig) { $0.putLease("lbd-node-pi1") { _ in } })
+    }
+
+    @Test func neitherDoesASuccessfulReplyCheck() throws {
+        var rig = try follower()
+        func runsDueWork(after event: Balancer.Event) -> Bool {
+            self.runsDueWork(&rig) {
+                // Otherwise the deadline of the view has no reason to move.
+                $0.putLease("lbd-controller") { _ in }
+                $0.send(event)
+            }
+        }
+        let (address, mac) = (try #require(IPAddress("192.168.1.240")), MACAddress(rawValue: 0x0200_0000_0001))
+        let report = ReplyCheckReport(address: address, receivesReplies: true, macAddresses: [mac])
+        #expect(!runsDueWork(after: .posted(DirectMessage(sender: "pi2", .replyCheckReport(report.bytes)).bytes)))
+        let probe = ScopedAddress(address, on: 2)
+        #expect(runsDueWork(after: .asked(.answered(probe, by: mac))), "another part has asked")
+        var rng = PRNG(seed: 1)
+        rig.node.layer2.ownership.replyCheck.recordProbeAndScheduleNext(
+            of: ReplyCheck.Target(scopedAddress: probe, owner: "pi2"), at: rig.now, using: &rng)
+        #expect(!runsDueWork(after: .asked(.answered(probe, by: mac))))
     }
 
     @Test func aRenewalWithNewsDoes() throws {

@@ -29,6 +29,9 @@ extension Layer2Speaker {
         ownerProbes.phaseOutUnreachableOwners(hosts: nodes.table.hosts, at: now)
     }
 
+    /// Whether any unreachable or conflicting owner is being probed.
+    package var isProbingOwners: Bool { !ownerProbes.isEmpty }
+
     /// Another node, whose own address is `node`, also announces our `address`: starts probing it. While it replies, we
     /// yield: at once if it comes first in the hash order, otherwise after 8 s.
     package mutating func scheduleConflictingNodeProbes(

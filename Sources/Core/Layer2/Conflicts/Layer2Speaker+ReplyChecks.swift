@@ -24,6 +24,9 @@ extension Layer2Speaker {
         if let target { turn.emit(.network(.ask(target.scopedAddress))) }
     }
 
+    /// Whether `probe` is the check that is under way.
+    package func isReplyCheck(_ probe: ScopedAddress) -> Bool { ownership.replyCheck.target?.scopedAddress == probe }
+
     /// The address that has priority, else the next one after the last.
     private func nextReplyCheckTarget(
         _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController
