@@ -11,6 +11,7 @@ package struct Diagnostic: Hashable, Sendable, CustomStringConvertible {
     /// Whether the rest of the file is used nevertheless.
     var isWarning = false
 
+    /// Such as "lbd.yaml:3:14: error: …".
     package var description: String {
         "\(file):\(location.map { "\($0):" } ?? "") \(isWarning ? "warning" : "error"): \(message)"
     }
@@ -62,6 +63,7 @@ package struct ConfigurationError: Error, Hashable, Sendable, CustomStringConver
 
 /// Collects the errors of a file while it is read.
 package struct Diagnostics {
+    /// The file's name in the messages.
     package let file: String
     /// The warnings about ignored parts, in the order in which they were found.
     package private(set) var warnings: [Diagnostic] = []
@@ -72,6 +74,7 @@ package struct Diagnostics {
     /// Whether unknown keys are ignored, with a warning: the API server has checked the text, and may know more.
     package let ignoresUnknownKeys: Bool
 
+    /// No errors or warnings yet.
     package init(file: String, ignoresUnknownKeys: Bool = false) {
         self.file = file
         self.ignoresUnknownKeys = ignoresUnknownKeys

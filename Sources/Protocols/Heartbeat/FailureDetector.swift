@@ -158,8 +158,8 @@ public struct FailureDetector: Sendable {
         scheduleHeartbeat(after: due, at: now)
     }
 
-    /// Handles `Event.timer` if its only directives are to multicast a heartbeat and to wake again, as nearly always. A
-    /// caller may try this before it sends the event.
+    /// Handles the usual `Event.timer`, at which only this node's heartbeat is due. Returns the packet to multicast and
+    /// when to wake again. If the result is nil, the caller has to send the event.
     package mutating func takeRoutineHeartbeat(at now: Instant) -> (packet: Packet, wakeAt: Instant)? {
         guard let due = nextHeartbeatAt, due <= now, claimCount > 0 || isSteady, !hasStalled(at: now),
             !unicastFallback.isActive(at: now), !mutations.contains(.sendsNoHeartbeats)

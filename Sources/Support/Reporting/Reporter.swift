@@ -41,6 +41,7 @@ package final class Reporter {
         case dhcp
         case notifications
 
+        /// Orders problems as they are declared.
         package static func < (left: Problem, right: Problem) -> Bool {
             left.rawValue < right.rawValue
         }
@@ -68,6 +69,7 @@ package final class Reporter {
         }
     }
 
+    /// A reporter without problems.
     package init(loop: Loop) {
         self.loop = loop
     }

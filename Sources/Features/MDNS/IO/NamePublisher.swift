@@ -33,11 +33,13 @@ package final class NamePublisher: Feature {
         update([.networks])
     }
 
+    /// Updates the names, and the sockets if the networks have changed.
     package func update(_ changes: Set<ViewPart>) {
         if changes.contains(.networks) { listenTimer?.arm(at: host.loop.now) }
         handle(.changed(changes))
     }
 
+    /// Adds the names to the status of each Service.
     package var statusPart: @Sendable (inout NodeStatus) -> Void {
         { [names, failure, now = host.loop.now] status in
             for index in status.services.indices { names.describe(&status.services[index]) }

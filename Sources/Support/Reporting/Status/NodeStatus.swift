@@ -22,6 +22,7 @@ package struct NodeStatus: Codable, Hashable {
         /// The placed addresses, ascending.
         var addresses: [String]
 
+        /// A status with these values.
         package init(mode: String, addresses: [String]) { (self.mode, self.addresses) = (mode, addresses) }
 
         private enum CodingKeys: String, CodingKey { case mode = "mode", addresses = "addresses" }
@@ -43,6 +44,7 @@ package struct NodeStatus: Codable, Hashable {
         /// daemon.
         package var unreached: [String]?
 
+        /// A status with the figures of `counters`.
         package init(_ counters: TransportCounters, strangers: [String], unreached: [String]) {
             (received, sent) = (counters.received, counters.sent)
             (undecryptable, malformed) = (counters.undecryptable, counters.malformed)
