@@ -26,6 +26,9 @@ final class Transport {
     private var timer: Timer?
     private var next: Deferred?
     private var inbox: [Client.Event] = []
+    /// Whether `drive` is calling libcurl. It delivers the events itself, and runs libcurl's timeout if that is due.
+    private var isDriving = false
+    private var isTimeoutDue = false
 
     /// How many requests may share an HTTP/2 connection.
     private static let streams = 250
@@ -131,7 +134,7 @@ final class Transport {
     /// Keeps an event from a callback of libcurl until libcurl may be called again.
     func receive(_ event: Client.Event) {
         inbox.append(event)
-        next?.schedule()
+        if !isDriving { next?.schedule() }
     }
 
     private func token() throws -> String? {
@@ -151,7 +154,11 @@ final class Transport {
     private func drive(_ socket: Int32, _ events: Int32) {
         guard let multi else { return }
         var running: Int32 = 0
+        (isDriving, isTimeoutDue) = (true, false)
         curl_multi_socket_action(multi, socket, events, &running)
+        // It asks for that after nearly all data on HTTP/2, and the loop's timer would cost more than the call does.
+        if isTimeoutDue { curl_multi_socket_action(multi, CURL_SOCKET_TIMEOUT, 0, &running) }
+        isDriving = false
         deliver()
         readMessage()
     }
@@ -171,7 +178,7 @@ final class Transport {
         guard let multi, let message = curl_multi_info_read(multi, &count), message.pointee.msg == CURLMSG_DONE,
             let easy = message.pointee.easy_handle, let transfer = Transfer.of(easy)
         else { return }
-        next?.schedule()
+        if count > 0 { next?.schedule() }
         let failure = transfer.failure(lbd_curl_message_result(message))
         if let onCertificate, let text = lbd_curl_certificate(easy) { onCertificate(Array(String(cString: text).utf8)) }
         curl_multi_remove_handle(multi, easy)
@@ -229,6 +236,7 @@ final class Transport {
 
     /// libcurl wants to be called after this many milliseconds; -1 for never.
     private func arm(_ milliseconds: Int) {
+        isTimeoutDue = milliseconds == 0
         if milliseconds < 0 {
             timer?.disarm()
         } else {
