@@ -244,6 +244,9 @@ public struct Client: Sendable {
         let id = outbox.send(encoded.method, encoded.path, body: encoded.body)
         let readsSecret = if case .readSecret = write { true } else { false }
         writes[id] = PendingWrite(number: number, readsSecret: readsSecret, sentAt: now, limit: write.limit)
+        guard case .updateLease = write, survey?.isNearlyDue(at: now) == true else { return }
+        survey?.ask(at: now, &outbox)
+        access.sendChecks(for: reflectors, &outbox)
     }
 
     private mutating func relist(_ kind: Kind, for number: UInt64, at now: Instant) {

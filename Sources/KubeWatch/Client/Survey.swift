@@ -6,7 +6,10 @@ struct Survey: Sendable {
     /// The API group of the resources.
     static let path = "/apis/metallb.io"
     /// How long after an answer to ask again. Somebody who has just installed the definitions waits for this.
-    static let period = Duration.seconds(10)
+    static let period = Duration.seconds(11)
+    /// How much earlier it asks if a Lease is renewed anyway, which every node does every 9.5 to 10.5 s. A request that
+    /// wakes the process by itself costs several times as much.
+    private static let slack = Duration.seconds(2)
 
     /// The request under way.
     private(set) var request: RequestID?
@@ -28,6 +31,11 @@ struct Survey: Sendable {
         wait(from: now)
     }
 
+    /// Whether the next question is so near that it should go out together with another request.
+    func isNearlyDue(at now: Instant) -> Bool {
+        request == nil && deadline.map { $0 <= now.advanced(by: Self.slack) } == true
+    }
+
     /// Asks if that is due, and gives up an overdue request. Returns whether it has asked.
     @discardableResult
     mutating func checkTime(at now: Instant, _ outbox: inout Outbox) -> Bool {
@@ -37,10 +45,14 @@ struct Survey: Sendable {
             wait(from: now)
             return false
         }
+        ask(at: now, &outbox)
+        return true
+    }
+
+    mutating func ask(at now: Instant, _ outbox: inout Outbox) {
         answer = Answer(limitBytes: Limit.answerBytes)
         request = outbox.send(.get, Self.path)
-        self.deadline = now.advanced(by: Limit.answer)
-        return true
+        deadline = now.advanced(by: Limit.answer)
     }
 
     mutating func receiveHead(status: Int) {

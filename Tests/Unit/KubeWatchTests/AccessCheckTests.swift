@@ -12,11 +12,11 @@ import Testing
         let watch = try #require(talk.answer(first[0], 200, JSON.page("NodeList")).requests.first)
         talk.handle(.head(watch.id, status: 200, retryAfter: nil))
         talk.answer(first[1], 404)
-        let requests = talk.pass(.seconds(10)).requests
+        let requests = talk.pass(.seconds(11)).requests
         return (talk, try #require(requests.first { $0.path == Self.check }))
     }
 
-    @Test func aRefusalIsReportedWithinTenSeconds() throws {
+    @Test func aRefusalIsReportedWithinElevenSeconds() throws {
         var (talk, check) = try begin()
         let list = try #require(talk.answer(check, 403).requests.first)
         #expect(talk.answer(list, 403, JSON.status(403, "Forbidden")).changes == [.forbidden(.node, message: "no")])

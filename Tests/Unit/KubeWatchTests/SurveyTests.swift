@@ -1,5 +1,6 @@
 import KubeWatch
 import Testing
+import Wire
 
 /// The look for MetalLB's custom resources.
 @Suite struct SurveyTests {
@@ -32,10 +33,23 @@ import Testing
     @Test func theyAreListedAsSoonAsTheServerHasThem() {
         var (talk, request) = Self.talk()
         #expect(talk.answer(request, 404, "404 page not found").paths.isEmpty)
-        #expect(talk.pass(.seconds(9)).isEmpty)
+        #expect(talk.pass(.seconds(10)).isEmpty)
         request = talk.pass(.seconds(1)).requests[0]
         #expect(talk.answer(request, 200, Self.group).paths == Self.lists)
-        #expect(talk.pass(.seconds(10)).paths.contains("/apis/metallb.io"))
+        #expect(talk.pass(.seconds(11)).paths.contains("/apis/metallb.io"))
+    }
+
+    /// The process then wakes only once for both.
+    @Test func theQuestionGoesOutWithTheRenewalOfALease() throws {
+        var (talk, request) = Self.talk()
+        talk.answer(request, 404)
+        let lease = Lease(metadata: ObjectMeta(key: ObjectKey(namespace: "lbd-system", name: "lbd-node-a")))
+        for (number, (seconds, asks)) in [(8.0, false), (1.5, true), (10.5, true)].enumerated() {
+            #expect(talk.pass(.seconds(seconds)).isEmpty)
+            let sent = talk.handle(.write(UInt64(number), .updateLease(lease, acquiring: false), wallTime: ""))
+            #expect(sent.paths.contains("/apis/metallb.io") == asks)
+            for request in sent.requests { talk.answer(request, 404) }
+        }
     }
 
     /// Whatever was known of them is gone with the definitions.
@@ -49,7 +63,7 @@ import Testing
             talk.answer(pools, 200, JSON.page("IPAddressPoolList", "100", [pool])).changes.map(\.short) == [
                 "+home@7", "synced",
             ])
-        request = try #require(talk.pass(.seconds(10)).requests.first { $0.path == "/apis/metallb.io" })
+        request = try #require(talk.pass(.seconds(11)).requests.first { $0.path == "/apis/metallb.io" })
         let changes = talk.answer(request, 404).changes
         #expect(changes.map(\.short) == Array(repeating: "synced", count: 4) + ["-home", "synced", "synced"])
         #expect(!talk.pass(.seconds(9)).paths.contains { $0.hasPrefix("/apis/metallb.io") })
@@ -77,7 +91,7 @@ import Testing
         #expect(answer.outcomes == [1: .done(nil)])
         // From now on, they are watched as long as the server has them.
         #expect(answer.paths.contains { $0.contains("servicel2statuses?") && $0.contains("watch=1") })
-        request = try #require(talk.pass(.seconds(10)).requests.first { $0.path == "/apis/metallb.io" })
+        request = try #require(talk.pass(.seconds(11)).requests.first { $0.path == "/apis/metallb.io" })
         #expect(talk.answer(request, 404).changes.contains(.deleted(.serviceL2Status, metadata.key)))
     }
 
@@ -88,7 +102,7 @@ import Testing
         var changes: [Change] = []
         for list in lists.dropLast() { changes += talk.answer(list, 404).changes }
         #expect(changes.map(\.short) == Array(repeating: "synced", count: 6))
-        #expect(talk.pass(.seconds(10)).paths.contains("/apis/metallb.io"))
+        #expect(talk.pass(.seconds(11)).paths.contains("/apis/metallb.io"))
     }
 
     @Test(arguments: [(200, "hello"), (403, JSON.status(403, "Forbidden")), (503, "not yet")])
@@ -96,16 +110,16 @@ import Testing
         var (talk, request) = Self.talk()
         let directives = talk.answer(request, status, body)
         #expect(directives.paths.isEmpty && directives.changes.isEmpty)
-        request = talk.pass(.seconds(10)).requests[0]
+        request = talk.pass(.seconds(11)).requests[0]
         #expect(talk.answer(request, 200, Self.group).paths == Self.lists)
     }
 
     @Test func aRequestThatIsNotAnsweredIsGivenUp() {
         var (talk, request) = Self.talk()
         #expect(talk.pass(.seconds(30)).contains(.cancel(request.id)))
-        request = talk.pass(.seconds(10)).requests[0]
+        request = talk.pass(.seconds(11)).requests[0]
         #expect(talk.handle(.dropConnections(reason: "late")).closesConnections)
         #expect(talk.answer(request, 200, Self.group).isEmpty, "it was asked on a connection that is closed")
-        #expect(talk.pass(.seconds(10)).paths == ["/apis/metallb.io"])
+        #expect(talk.pass(.seconds(11)).paths == ["/apis/metallb.io"])
     }
 }
