@@ -84,9 +84,7 @@ package struct MemberDiscovery {
             book.setAddresses(ofNode: key.name, nil)
             return joinEventIfSeedsChanged()
         case .upserted(.lease(let lease)) where lease.metadata.key.name.hasPrefix(Lease.nodePrefix):
-            // The list may also have words, which are no addresses.
-            let words = lease.addresses?.split(separator: ",")
-            book.setAddresses(ofNodeLease: lease.metadata.key.name, words?.compactMap { Prefix($0)?.address })
+            book.setAddresses(ofNodeLease: lease.metadata.key.name, lease.addresses)
         case .deleted(.lease, let key): book.setAddresses(ofNodeLease: key.name, nil)
         case .upserted(.pod(let pod)) where pod.component == .speaker:
             guard pod.phase == "Running", !pod.isBeingDeleted else {

@@ -17,7 +17,7 @@ struct PeerAddressBook {
     /// The cluster's nodes, this one left out, by name.
     private var nodes: [String: [IPAddress]] = [:]
     /// The addresses that nodes publish in their Leases, by name.
-    private var networks: [String: [IPAddress]] = [:]
+    private var networks: [String: (annotation: String, addresses: [IPAddress])] = [:]
     /// By name, this node left out.
     private var members: [String: Member] = [:]
     /// The last source address of each daemon that is not a member yet, by name.
@@ -46,13 +46,17 @@ struct PeerAddressBook {
         nodes[name] = addresses?.filter { families.contains($0.family) }
     }
 
-    /// Sets the addresses that a node publishes in its Lease; nil if the Lease is gone.
-    mutating func setAddresses(ofNodeLease name: String, _ addresses: [IPAddress]?) { networks[name] = addresses }
+    /// Sets the addresses that a node publishes in its Lease's `annotation`; nil if the Lease is gone.
+    mutating func setAddresses(ofNodeLease name: String, _ annotation: String?) {
+        guard annotation != networks[name]?.annotation else { return }
+        // The list may also have words, which are no addresses.
+        networks[name] = annotation.map { ($0, $0.split(separator: ",").compactMap { Prefix($0)?.address }) }
+    }
 
     /// All known addresses of the cluster's nodes, and of what belongs to the group for another reason.
     var hosts: Set<IPAddress> {
         let places = configured + members.values.map(\.address) + remembered.values
-        return Set(places.map(\.address)).union(nodes.values.joined()).union(networks.values.joined())
+        return Set(places.map(\.address)).union(nodes.values.joined()).union(networks.values.flatMap(\.addresses))
     }
 
     /// Records a member as the gossip reports it.

@@ -12,6 +12,7 @@ extension ClusterMembership {
     /// Records another host that has written `lease`, if that is this node's own.
     mutating func recordDuplicateNameFromLease(in lease: Lease, _ state: ObservedState, at now: Instant) {
         guard lease.metadata.key == daemonLeases.ownKey,
+            lease.addresses != daemonLeases.annotation,
             let (number, listed) = Self.daemonIDAndAddresses(inLease: lease),
             number != state.settings.instance, !state.networks.addresses.isEmpty
         else { return }

@@ -42,7 +42,8 @@ struct DaemonLeases {
     private var gap = (start: Instant.zero, caughtUpAt: Instant.zero)
 
     private var published: NodeAttributes?
-    private var publishedVersion: AttributesVersion?
+    /// The Lease's annotation: the `published` attributes and their version.
+    private(set) var annotation: String?
     private var isWriting = false
     private var isLeaving = false
     /// The Lease belongs to another host with this node's name.
@@ -175,7 +176,7 @@ struct DaemonLeases {
     ) {
         guard attributes != published else { return }
         published = attributes
-        publishedVersion = version
+        annotation = [attributes.text, version?.text ?? ""].filter { !$0.isEmpty }.joined(separator: ",")
         if nextWrite != nil { nextWrite = turn.now }
     }
 
@@ -201,14 +202,6 @@ struct DaemonLeases {
         lease.durationSeconds = Self.durationSeconds
         lease.addresses = annotation
         return lease
-    }
-
-    /// The Lease's annotation: this node's attributes and their version.
-    private var annotation: String? {
-        published.map { attributes in
-            let words = [attributes.text, publishedVersion?.text ?? ""].filter { !$0.isEmpty }
-            return words.joined(separator: ",")
-        }
     }
 
     /// Has this node's Lease deleted, so that the others take over at once.

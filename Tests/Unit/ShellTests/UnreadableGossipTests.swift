@@ -60,7 +60,7 @@ import Wire
             configured: [SocketAddress(host(1), port: 7946)], port: 7946, families: [.ipv4],
             remembered: ["old": SocketAddress(host(2), port: 7946)], at: .zero)
         book.setAddresses(ofNode: "a", [host(3)])
-        book.setAddresses(ofNodeLease: "b", [host(4)])
+        book.setAddresses(ofNodeLease: "b", "\(host(4))/24,wired")
         book.updateMember(Member(name: "c", address: SocketAddress(host(5), port: 7946), status: .alive), at: .zero)
         #expect((1...5).allSatisfy { book.hosts.contains(host($0)) } && !book.hosts.contains(host(6)))
         book.setAddresses(ofNode: "a", nil)
