@@ -92,13 +92,16 @@ extension GossipProtocol {
             nextTick = nil
             return
         }
-        guard let tick = nextTick else {
+        // A process that woke for turns without a ping would spend more on them than on the pings.
+        let skipsTurns = areAllSpared
+        let interval = skipsTurns ? timing.probeInterval * Self.turnsPerPing : timing.probeInterval
+        guard let tick = nextTick, tick <= turn.now.advanced(by: interval) else {
             nextTick = turn.now.advanced(by: turn.rng.staggered(timing.probeInterval))
             return
         }
         if tick <= turn.now {
-            let next = tick.advanced(by: timing.probeInterval)
-            nextTick = next > turn.now ? next : turn.now.advanced(by: timing.probeInterval)
+            let next = tick.advanced(by: interval)
+            nextTick = next > turn.now ? next : turn.now.advanced(by: interval)
             isProbeDue = true
             for target in lost.ping(at: turn.now, sequence: &sequence) {
                 turn.emit(.send([.ping(ownPing(to: target.name, sequence: target.sequence))], to: target.address))
@@ -106,7 +109,7 @@ extension GossipProtocol {
         }
         guard isProbeDue, probe == nil else { return }
         isProbeDue = false
-        beginProbe(in: &turn)
+        beginProbe(maySpare: !skipsTurns, in: &turn)
     }
 
     private func ownPing(to name: String, sequence: UInt32? = nil) -> Ping {
@@ -116,11 +119,11 @@ extension GossipProtocol {
 
     /// Pings the next member. If it is a suspect, the same datagram tells it so, and it can refute at once (Lifeguard's
     /// buddy system).
-    private mutating func beginProbe(in turn: inout Turn) {
+    private mutating func beginProbe(maySpare: Bool, in turn: inout Turn) {
         let (next, forgotten) = list.nextToProbe(
             deadTime: timing.gossipToTheDeadTime, at: turn.now, using: &turn.rng)
         for name in forgotten { turn.report(.forgotten(name)) }
-        guard let next, !isSpared(next) else { return }
+        guard let next, !maySpare || !isSpared(next) else { return }
         sequence &+= 1
         let member = next.member
         let stretch = next.roundTrip.stretch(timing)
@@ -150,12 +153,17 @@ extension GossipProtocol {
         turn.emit(.send(news.filter { budget.spend(encodedLength: $0.encodedLength) }, to: member.address))
     }
 
-    /// Whether the member need not be pinged this time, because it is known to be alive by other means and its link is
-    /// good. It still gets a ping now and then, to find out whether this node can reach it.
+    /// Whether the member is known to be alive by other means, and its link is good.
+    private func needsFewPings(_ entry: MemberList.Entry) -> Bool {
+        spared[entry.member.name] != nil && entry.member.status == .alive && entry.roundTrip.stretch(timing) == 1
+    }
+
+    private var areAllSpared: Bool { lost.isEmpty && !list.contains { !needsFewPings($0) } }
+
+    /// Whether the member need not be pinged this time. It still gets a ping now and then, to find out whether this
+    /// node can reach it.
     private mutating func isSpared(_ entry: MemberList.Entry) -> Bool {
-        guard let count = spared[entry.member.name], entry.member.status == .alive,
-            entry.roundTrip.stretch(timing) == 1
-        else { return false }
+        guard needsFewPings(entry), let count = spared[entry.member.name] else { return false }
         spared[entry.member.name] = (count + 1) % Self.turnsPerPing
         return count + 1 < Self.turnsPerPing
     }

@@ -47,6 +47,29 @@ import Wire
         #expect(pings(in: .milliseconds(3_500))["b"] ?? 0 > 0)
     }
 
+    @Test func whileAllAreKnownToBeAliveTheTimerIsSetOnlyForPings() throws {
+        var rig = Rig.group(of: 3)
+        rig.send(.knownAlive(["b", "c"]))
+        var pinged: [String] = []
+        rig.pass(.seconds(80)) { directive in
+            guard case .send(let messages, let to) = directive, case .ping(let ping)? = messages.first else {
+                return nil
+            }
+            pinged.append(ping.node)
+            return .received([.ack(Ack(sequence: ping.sequence))], from: to)
+        }
+        #expect(pinged.count == 10 && (4...6).contains(pinged.count { $0 == "b" }), "\(pinged)")
+        let (ping, target) = try rig.nextPing()
+        rig.receive(.ack(Ack(sequence: ping.sequence)), from: target)
+        #expect(try #require(rig.wakeAt) > rig.now.advanced(by: .seconds(1)))
+
+        // Once the heartbeats of one stop, it is pinged within three turns, as ever.
+        rig.send(.knownAlive(["b"]))
+        rig.clear()
+        rig.pass(.seconds(3))
+        #expect(rig.pings.contains { $0.ping.node == "c" })
+    }
+
     /// No answer in 500 ms: three others are asked to ping, and TCP is tried.
     @Test func othersAreAskedWhenAPingIsNotAnswered() throws {
         var rig = Rig.group(of: 6)
