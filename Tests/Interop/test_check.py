@@ -110,3 +110,11 @@ def test_a_service_that_no_pool_can_serve_is_a_warning(folder, text, warning):
 def test_the_daemon_without_privileges_ends_with_one_error(folder):
     status, lines = lbd(folder, "run", "--config", "lbd.yaml", files={"lbd.yaml": "node: pi\n"})
     assert status == 69 and len(lines) == 1 and "sudo systemctl start lbd" in lines[0], lines
+
+
+@pytest.mark.parametrize(("name", "is_missing"), [("lbd.yml", True), ("lbd.yaml", False)])
+def test_missing_settings_are_called_missing(name, is_missing):
+    script = f'mount -t tmpfs none /etc && mkdir /etc/lbd && touch /etc/lbd/{name} && exec "$0" check'
+    said = subprocess.check_output(["unshare", "--mount", "sh", "-c", script, lbd_binary()], text=True)
+    first = said.splitlines()[0]
+    assert first.startswith("/etc/lbd/lbd.yaml: ok: node ") and ("the file is missing" in first) == is_missing

@@ -18,7 +18,10 @@ enum Check {
         let configuration: Configuration
         do {
             configuration = try Configuration.load(path)
-            Console.print("\(path ?? Configuration.defaultPath): ok: node \(configuration.node)")
+            let file = path ?? Configuration.defaultPath
+            // Somebody who has saved the settings under another name must not take them for checked.
+            let remark = access(file, F_OK) == 0 ? "" : " (the file is missing, so the defaults apply)"
+            Console.print("\(file): ok: node \(configuration.node)\(remark)")
         } catch {
             Console.error(error)
             return ExitStatus.failed
