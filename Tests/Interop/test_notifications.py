@@ -85,6 +85,26 @@ def test_the_leader_dies_with_the_dns_server(home, tmp_path):
         assert_secret(home.nodes.values(), *home.events("home"))
 
 
+def test_nodes_behind_a_dead_uplink_do_not_blame_the_others(home, tmp_path):
+    """The uplink returns while one of them is connecting to the server."""
+    behind = [node for node in home.nodes.values() if node.name != home.pihole_node]
+
+    def is_connecting():
+        command = ("ss", "-Htn", "state", "syn-sent", "dport", str(Receiver.PORT))
+        return any(node.host.namespace.run(*command).stdout for node in behind)
+
+    with Receiver(home.lan.client) as server, notifying(home, server.url, tmp_path):
+        with home.lan.second_switch([node.name for node in behind]):
+            for node in behind:
+                home.lan.set_management(node.name, False)
+            wait_for(server, 1)
+            eventually("an attempt", is_connecting, 90)
+        for node in behind:
+            home.lan.set_management(node.name, True)
+        eventually("the end", lambda: any("Resolved" in text for text in server.messages()), 90, pause=0.5)
+        assert [text for text in server.messages() if f"{home.pihole_node} is unreachable" in text] == []
+
+
 def test_a_power_cut_of_the_house_is_one_message_afterwards(home, tmp_path):
     with Receiver(home.lan.client) as server, notifying(home, server.url, tmp_path, format="json"):
         files = [node.saved.parent / "history/incidents.json" for node in home.nodes.values()]

@@ -192,6 +192,7 @@ extension World {
         updateMover(changes, of: daemon)
         updateMapper(changes, of: daemon)
         if !changes.isDisjoint(with: ReviewSchedule.parts) { daemon.reporter?.schedule.markOutdated(at: now) }
+        if changes.contains(.hosts) { updateConnectivity(of: daemon) }
         daemon.rescheduler?.update(changes, at: now)
         // First the Balancer, so that the group hears of this node when its network is known.
         if case .links = event { linksChanged(of: daemon) }

@@ -171,6 +171,10 @@ extension World {
             + open.incident.text { "\($0 - Oracle.epoch)" }
     }
 
+    mutating func updateConnectivity(of daemon: Daemon) {
+        notify(.connected(daemon.balancer?.view.connectivity == .connected), by: daemon)
+    }
+
     private mutating func notify(_ event: NotificationScheduler.Event, by daemon: Daemon) {
         guard let shell = daemon.reporter else { return }
         shell.events.append(event)
@@ -188,6 +192,7 @@ extension World {
             let isSent = reachesInternet(daemon.index)
             if isSent { receiveOnPhone(notices, from: daemon) }
             shell.events.append(.finished(isSent: isSent))
+        case .probe: shell.events.append(.finished(isSent: reachesInternet(daemon.index)))
         case .post(let message, to: let node): sendReport(message.bytes, from: daemon, to: node)
         case .save(let table): daemon.host.ledger = table
         case .wake(at: let instant): shell.schedulerWakesAt = instant

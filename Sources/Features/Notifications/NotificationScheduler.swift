@@ -9,17 +9,21 @@ struct NotificationScheduler {
         /// All incidents, in the order of their ends, and the time in seconds since 1970 began.
         case incidents([Incident], nowSeconds: Int)
         case received(Message)
-        /// The end of a `Directive.send`.
+        /// The end of a `Directive.send` or `Directive.probe`.
         case finished(isSent: Bool)
         /// Its end if the server has refused, and is to be left alone for some time.
         case refused(pause: Duration)
         /// The file with the URL has changed, so earlier failures no longer count.
         case urlChanged
+        /// Whether this node knows that it reaches the rest of the network.
+        case connected(Bool)
         case timer
     }
 
     enum Directive: Hashable {
         case send([Ledger.Notice])
+        /// Connect to the server, and send nothing.
+        case probe
         /// Post to this node, or with nil to all.
         case post(Message, to: String?)
         /// Renew the server's addresses, which may soon be needed.
@@ -31,12 +35,17 @@ struct NotificationScheduler {
     private enum State {
         case idle
         case claiming(until: Instant)
+        case probing
         case sending([Ledger.Notice], madeAt: Int)
     }
 
     private static let claimTime: Duration = .seconds(1)
     /// How long another node's turn may take: longer than a request, and shorter than the wait after a failure.
     private static let turnTime: Duration = .seconds(15)
+    /// The nodes behind a dead uplink take all others for dead, and can first say so when that is no longer true. So
+    /// a node that was cut off gives the others this long to disprove it. A shorter separation does not count, so that a
+    /// flapping link cannot hold notifications back for ever.
+    private static let reunionTime: Duration = .seconds(10)
     /// The row of the `HourlyLimit` in the ledger's table. lbd 0.6 skips it.
     private static let limitKey: String = "sent"
 
@@ -49,6 +58,9 @@ struct NotificationScheduler {
     private var firstSeconds: Int = 0
     private var state: State = .idle
     private var waitsUntil: Instant?
+    private var disconnectedAt: Instant?
+    /// Whether a probe has reached the server since the last attempt, although this node seems to be cut off.
+    private var hasProbedServer: Bool = false
     private var backoff = Backoff(first: .seconds(20), longest: .seconds(120))
     private var limit: HourlyLimit
     /// Whether there is something to tell, now or soon.
@@ -71,6 +83,8 @@ struct NotificationScheduler {
         case .urlChanged where backoff.hasFailed:
             backoff.reset()
             waitsUntil = nil
+        case .connected(false): disconnectedAt = disconnectedAt ?? now
+        case .connected(true): reconnect(at: now)
         case .urlChanged, .timer: break
         }
         let nowSeconds: Int = seconds(at: now)
@@ -110,6 +124,7 @@ struct NotificationScheduler {
         switch state {
         case .sending:
             if message.body == .claim { replies.append(Message(.sending, from: nodeName)) }
+        case .probing: break
         case .claiming where message.body == .claim && nodeName < message.sender:
             replies.append(Message(.claim, from: nodeName))
         case .idle, .claiming:
@@ -120,8 +135,13 @@ struct NotificationScheduler {
     }
 
     private mutating func finish(isSent: Bool, at now: Instant) -> [Directive] {
+        if case .probing = state {
+            (state, hasProbedServer) = (.idle, isSent && isCutOff(at: now))
+            wait(isSent ? Self.reunionTime : backoff.next(), from: now)
+            return isSent ? [] : [.lookUp]
+        }
         guard case .sending(let notices, let madeAt) = state else { return [] }
-        state = .idle
+        (state, hasProbedServer) = (.idle, false)
         guard isSent else {
             wait(backoff.next(), from: now)
             return [.lookUp]
@@ -136,6 +156,18 @@ struct NotificationScheduler {
     private mutating func count(at now: Instant) {
         limit.record(at: seconds(at: now))
         waitsUntil = nil
+    }
+
+    private func isCutOff(at now: Instant) -> Bool {
+        disconnectedAt.map { $0.duration(to: now) >= Self.reunionTime } ?? false
+    }
+
+    private mutating func reconnect(at now: Instant) {
+        if isCutOff(at: now) {
+            if case .claiming = state { state = .idle }
+            wait(Self.reunionTime, from: now)
+        }
+        (disconnectedAt, hasProbedServer) = (nil, false)
     }
 
     private mutating func wait(_ time: Duration, from now: Instant) {
@@ -158,10 +190,14 @@ struct NotificationScheduler {
         hasNews = !pending.isEmpty
         let due: [Ledger.Notice] = pending.filter { $0.dueAt <= seconds }.map(\.notice)
         switch state {
-        case .sending:
+        case .sending, .probing:
             return directives
         case .claiming(let until) where now < until:
             return directives + [.wake(at: until)]
+        case .claiming where !due.isEmpty && isCutOff(at: now) && !hasProbedServer:
+            // A request could get through just as the network returns, before this node has noticed that.
+            state = .probing
+            return directives + [.probe]
         case .claiming where !due.isEmpty:
             state = .sending(due, madeAt: seconds)
             return directives + [.post(Message(.sending, from: nodeName), to: nil), .send(due)]

@@ -76,7 +76,7 @@ private struct Shelf {
         for name in nodes.keys.sorted() { handle(.incidents(incidents, nowSeconds: Self.epoch + seconds), on: name) }
     }
 
-    private mutating func handle(_ event: NotificationScheduler.Event, on name: String) {
+    mutating func handle(_ event: NotificationScheduler.Event, on name: String) {
         let now = now
         for directive in nodes[name]?.handle(event, at: now) ?? [] {
             switch directive {
@@ -85,6 +85,7 @@ private struct Shelf {
                 guard !offline.contains(name) else { continue }
                 phone.append(Notification(notices, from: name) { "\($0 - Self.epoch)" }.message)
                 senders.append(name)
+            case .probe: requests[name] = (seconds + requestSeconds, !offline.contains(name))
             case .post(let message, to: let node):
                 for other in node.map({ [$0] }) ?? nodes.keys.sorted()
                 where other != name && deaf.isDisjoint(with: [name, other]) {
@@ -113,6 +114,31 @@ private struct Shelf {
         shelf.end()
         shelf.pass(4_000)
         #expect(shelf.phone == both)
+    }
+
+    /// Whenever the next attempt is due, the other nodes' reports come first.
+    @Test(arguments: 25...60, [true, false])
+    mutating func whatANodeBelievedWhileCutOffIsNotSentOnItsReturn(seconds: Int, noticesReturn: Bool) {
+        (shelf.nodes["b"], shelf.nodes["c"], shelf.offline) = (nil, nil, ["a"])
+        shelf.handle(.connected(false), on: "a")
+        shelf.begin()
+        shelf.pass(seconds)
+        shelf.offline = []
+        if noticesReturn { shelf.handle(.connected(true), on: "a") }
+        shelf.pass(9)
+        #expect(shelf.phone == [])
+        // Nobody has disproved it, as after an outage of the router.
+        shelf.pass(90)
+        #expect(shelf.phone == [both[0]])
+    }
+
+    @Test mutating func doubtAboutTheOwnNetworkDelaysNoAlarm() {
+        shelf.begin()
+        for second in 0..<32 {
+            for name in ["a", "b", "c"] { shelf.handle(.connected(second % 4 == 0), on: name) }
+            shelf.pass(1)
+        }
+        #expect(shelf.phone == [both[0]])
     }
 
     @Test mutating func hiccupsSendNothing() {

@@ -60,9 +60,10 @@ package final class Notifier: Feature {
         handle(.incidents(incidents, nowSeconds: nowSeconds))
     }
 
-    /// Looks the server up once this node has a network.
+    /// Looks the server up once this node has a network, and follows whether it is cut off.
     package func update(_ changes: Set<ViewPart>) {
         if changes.contains(.networks) { lookUp() }
+        if changes.contains(.hosts) { handle(.connected(host.view.connectivity == .connected)) }
     }
 
     /// Says that notifications are on, and why they fail.
@@ -90,6 +91,7 @@ package final class Notifier: Feature {
     private func carryOut(_ directive: NotificationScheduler.Directive) {
         switch directive {
         case .send(let notices): send(notices)
+        case .probe: send(nil)
         case .post(let message, to: let node):
             let others: [String] = host.view.hosts.filter { $0.value.daemon == .alive }.keys.sorted()
             for name in node.map({ [$0] }) ?? others { host.sendDatagram(message.bytes, to: name) }
@@ -99,15 +101,16 @@ package final class Notifier: Feature {
         }
     }
 
-    private func send(_ notices: [Ledger.Notice]) {
+    /// Without `notices`, it only connects.
+    private func send(_ notices: [Ledger.Notice]?) {
         let (node, known) = (host.view.nodeName, host.savedTable(Self.addressKey))
         sender.run { [settings] () -> Server.Failure? in
             do throws(Server.Failure) {
                 let server = try Server(settings)
-                let notification = Notification(
-                    notices, from: node, isTimeSynchronized: WallClock.isSynchronized != false
-                ) {
-                    Incident.time($0, withZone: true)
+                let notification = notices.map { notices in
+                    Notification(notices, from: node, isTimeSynchronized: WallClock.isSynchronized != false) {
+                        Incident.time($0, withZone: true)
+                    }
                 }
                 try server.send(notification, to: known[server.key]?.compactMap { IPAddress($0) } ?? [])
                 return nil
@@ -116,7 +119,7 @@ package final class Notifier: Feature {
             }
         } completion: { [weak self] failure in
             self?.problems.sending = failure?.text
-            if failure == nil {
+            if failure == nil, let notices {
                 self?.host.report.notifyAndKeep(
                     "sent a notification: \(notices.first?.incident.title ?? "")", .notified)
             }

@@ -84,13 +84,14 @@ struct Server: Sendable {
     }
 
     /// Posts `notification` to these `addresses` of the host, or without any to those that the resolver gives now.
-    func send(_ notification: Notification, to addresses: [IPAddress]) throws(Failure) {
+    /// With nil, it only connects.
+    func send(_ notification: Notification?, to addresses: [IPAddress]) throws(Failure) {
         guard let easy = curl_easy_init() else { throw Failure(text: "libcurl is out of memory") }
         func list(_ lines: [String]) -> UnsafeMutablePointer<curl_slist>? {
             lines.reduce(nil) { curl_slist_append($0, $1) ?? $0 }
         }
         let known: String = addresses.map { $0.family == .ipv6 ? "[\($0)]" : "\($0)" }.joined(separator: ",")
-        let headers = list(notification.headers(in: format) + ["Expect:"])
+        let headers = list((notification?.headers(in: format) ?? []) + ["Expect:"])
         let hosts = list(known.isEmpty ? [] : ["\(host):\(port):\(known)"])
         defer {
             curl_easy_cleanup(easy)
@@ -105,11 +106,13 @@ struct Server: Sendable {
             lbd_curl_set_long(easy, CURLOPT_TIMEOUT, Self.timeoutSeconds),
             lbd_curl_set_list(easy, CURLOPT_HTTPHEADER, headers),
             lbd_curl_set_list(easy, CURLOPT_RESOLVE, hosts),
-            lbd_curl_set_string(easy, CURLOPT_COPYPOSTFIELDS, notification.body(in: format)),
+            notification.map { lbd_curl_set_string(easy, CURLOPT_COPYPOSTFIELDS, $0.body(in: format)) }
+                ?? lbd_curl_set_long(easy, CURLOPT_CONNECT_ONLY, 1),
             // The status is all that counts, so the transfer ends with the first byte of the reply's body.
             lbd_curl_set_data_function(easy, CURLOPT_WRITEFUNCTION) { _, _, _, _ in 0 },
         ]
         let code: CURLcode = codes.first { $0 != CURLE_OK } ?? curl_easy_perform(easy)
+        if notification == nil, code == CURLE_OK { return }
         var status: Int = 0
         _ = lbd_curl_get_long(easy, CURLINFO_RESPONSE_CODE, &status)
         guard !(200..<300).contains(status) else { return }
