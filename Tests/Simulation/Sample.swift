@@ -56,7 +56,8 @@ struct Sample {
         first: 192_000, few: 10, many: 50,
         onceFailed: [192_007, 192_009, 192_023, 192_031, 192_032, 192_033, 192_037, 192_045, 192_047, 192_053])
     static let sickNodes = Sample(first: 193_000, few: 10, many: 50)
-    static let stories = Sample(first: 194_000, few: 4, many: 25, onceFailed: [194_004, 194_006, 194_008, 194_017])
+    static let stories = Sample(
+        first: 194_000, few: 4, many: 25, onceFailed: [194_004, 194_006, 194_008, 194_016, 194_017])
     static let lostShareNodes = Sample(first: 81_000, few: 5, many: 25)
     static let oneWayLosses = Sample(
         first: 70_000, few: 50, many: 400, onceFailed: [70_013, 70_366, 71_419, 72_218, 101_924, 107_051, 107_057])

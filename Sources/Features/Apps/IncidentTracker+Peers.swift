@@ -40,7 +40,10 @@ extension IncidentTracker {
         guard !situation.newReports.isEmpty else { return }
         let names = Dictionary<UInt32, String>(apps.keys.map { (IncidentReport.key(app: $0), $0) }) { min($0, $1) }
         var memberships: [String: String] = memberships
+        let wasCutOff: Bool = open[Fault.incident(ofNode: situation.nodeName)]?.incident.kind == Incident.isolated
         for entry in situation.newReports.flatMap(\.entries) where entry.id != Incident.bootID {
+            // After the switch has returned, the others seem unreachable for a moment. That is no part of their outage.
+            if wasCutOff, entry.kind == Incident.isolated { continue }
             for name in entry.apps.compactMap({ names[$0] }) {
                 guard let id = memberships[name], id != entry.id, let own = open[id],
                     Self.precedence(of: entry.id, entry.rank) < Self.precedence(of: id, own.rank)
