@@ -42,9 +42,8 @@ struct NotificationScheduler {
     private static let claimTime: Duration = .seconds(1)
     /// How long another node's turn may take: longer than a request, and shorter than the wait after a failure.
     private static let turnTime: Duration = .seconds(15)
-    /// The nodes behind a dead uplink take all others for dead, and can first say so when that is no longer true. So
-    /// a node that was cut off gives the others this long to disprove it. A shorter separation does not count, so that a
-    /// flapping link cannot hold notifications back for ever.
+    /// How long a node that was cut off waits before it sends. It has taken the others for dead, and their reports must
+    /// correct that first. A shorter separation does not count, so that a flapping link holds nothing back.
     private static let reunionTime: Duration = .seconds(10)
     /// The row of the `HourlyLimit` in the ledger's table. lbd 0.6 skips it.
     private static let limitKey: String = "sent"
