@@ -157,7 +157,11 @@ final class Transport {
         (isDriving, isTimeoutDue) = (true, false)
         curl_multi_socket_action(multi, socket, events, &running)
         // It asks for that after nearly all data on HTTP/2, and the loop's timer would cost more than the call does.
-        if isTimeoutDue { curl_multi_socket_action(multi, CURL_SOCKET_TIMEOUT, 0, &running) }
+        if isTimeoutDue {
+            // libcurl takes the timer to have fired, and does not cancel it.
+            timer?.disarm()
+            curl_multi_socket_action(multi, CURL_SOCKET_TIMEOUT, 0, &running)
+        }
         isDriving = false
         deliver()
         readMessage()
