@@ -1,6 +1,7 @@
-// libcrypto: digests (and, for gossip, AES-GCM) by the EVP interface, and what certificates say.
+// libcrypto: digests, AES-GCM for the gossip, and what certificates say.
 #pragma once
 #include <openssl/evp.h>
+#include <openssl/modes.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 #include <openssl/sha.h>
