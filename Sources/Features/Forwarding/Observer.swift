@@ -17,6 +17,10 @@ struct Observer: Hashable, Sendable {
     private static let privateNetworks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"].compactMap {
         Prefix($0)
     }
+    /// Ends the chain for IPv4 multicast. Each heartbeat would otherwise be looked up as a client's unanswered packet.
+    private static let skipMulticast: [Ruleset.Statement] = [
+        .match(.destination, [224, 0, 0, 0], mask: [240, 0, 0, 0]), .accept,
+    ]
     /// IPS_SEEN_REPLY, IPS_ASSURED, IPS_CONFIRMED and IPS_DST_NAT.
     private static let (seenReply, assured, confirmed, translated): (UInt32, UInt32, UInt32, UInt32) = (2, 4, 8, 32)
 
@@ -55,7 +59,8 @@ struct Observer: Hashable, Sendable {
                 // After DNAT at -100.
                 .init(
                     name: "prerouting", base: .init(hook: .prerouting, priority: -90),
-                    rules: unanswered.map { $0 + [.goto("unanswered")] }),
+                    rules: (family == .ipv4 ? [Self.skipMulticast] : []) + unanswered.map { $0 + [.goto("unanswered")] }
+                ),
                 // nft(8) accepts the port only after the protocol.
                 .init(
                     name: "unanswered",
