@@ -39,6 +39,12 @@ struct Answer: Hashable, Sendable {
         body += bytes
     }
 
+    /// Prepares for the next page of a list. A new buffer of that size would have to be mapped and grown again.
+    mutating func resetKeepingCapacity() {
+        (status, retryAfter, isOversized) = (nil, nil, false)
+        body.removeAll(keepingCapacity: true)
+    }
+
     /// Whether the server has refused the request. That counts even if the body is cut short: Kubernetes 1.34 closes
     /// the connection of a client that it does not know right after the status.
     var isRefusal: Bool { (status ?? 0) >= 400 }

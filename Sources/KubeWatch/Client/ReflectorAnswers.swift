@@ -58,13 +58,13 @@ extension Reflector {
     ) -> Verdict {
         let ended = state
         state = .idle
-        switch ended {
+        switch consume ended {
         case .idle: break
         case .waiting(let until, let step): state = .waiting(until: until, step: step)
         case .discovering(_, let answer, _):
             return finish(discovery: answer, failure: failure, at: now, using: &rng, &outbox)
-        case .listing(let listing):
-            return finish(listing, failure: failure, at: now, using: &rng, &outbox)
+        case .listing(var listing):
+            return finish(&listing, failure: failure, at: now, using: &rng, &outbox)
         case .watching(let watching):
             return finish(watching, failure: failure, at: now, using: &rng, &outbox)
         }
@@ -109,7 +109,7 @@ extension Reflector {
     }
 
     private mutating func finish(
-        _ listing: Listing, failure: String?, at now: Instant, using rng: inout PRNG, _ outbox: inout Outbox
+        _ listing: inout Listing, failure: String?, at now: Instant, using rng: inout PRNG, _ outbox: inout Outbox
     ) -> Verdict {
         guard failure == nil, listing.answer.status == 200, let resource else {
             if listing.answer.status == 410 {
@@ -139,21 +139,19 @@ extension Reflector {
             outbox.history += 1
             enter(outbox.history)
         }
-        var seen = listing.seen
         for item in page.items {
             if let key = reportObject(item, &outbox) {
-                seen.insert(key)
+                listing.seen.insert(key)
             }
         }
         let version = listing.resourceVersion ?? page.resourceVersion
         if let continuation = page.continuation {
-            let path = resource.list(limit: pageObjects, continuation: continuation)
-            state = .listing(
-                Listing(
-                    request: outbox.send(.get, path), resourceVersion: version, seen: seen,
-                    deadline: now.advanced(by: Limit.answer)))
+            listing.request = outbox.send(.get, resource.list(limit: pageObjects, continuation: continuation))
+            listing.answer.resetKeepingCapacity()
+            (listing.resourceVersion, listing.deadline) = (version, now.advanced(by: Limit.answer))
+            state = .listing(listing)
         } else {
-            complete(seen, resourceVersion: version, at: now, using: &rng, &outbox)
+            complete(listing.seen, resourceVersion: version, at: now, using: &rng, &outbox)
         }
         return .settled
     }
