@@ -131,6 +131,7 @@ package struct Cluster: Sendable {
     /// Where the endpoints of the Service `key` are.
     package func backends(of key: ObjectKey) -> Backends {
         var backends = Backends()
+        var drainingNodes: Set<String> = []
         for slice in slices[key] {
             for endpoint in slice.endpoints where endpoint.isServing {
                 backends.isServing = true
@@ -138,10 +139,11 @@ package struct Cluster: Sendable {
                     if endpoint.address == Backends.placeholder { backends.hasPlaceholder = true }
                     continue
                 }
-                backends.nodes.insert(node)
-                if !endpoint.isDraining { backends.readyNodes.insert(node) }
+                if endpoint.isDraining { drainingNodes.insert(node) } else { backends.readyNodes.insert(node) }
             }
         }
+        // Both are usually the same, and then share their storage.
+        backends.nodes = backends.readyNodes.union(drainingNodes)
         return backends
     }
 

@@ -86,19 +86,19 @@ package struct Election: Hashable, Sendable {
     /// pods, so no other node would do better.
     private static func forwardingNodesOrAll(among nodes: [LiveNode], onlyPodNode: String? = nil) -> [LiveNode] {
         guard nodes.contains(where: \.attributes.canDeliver) else { return nodes }
-        return nodes.filter { $0.attributes.canDeliver || $0.name == onlyPodNode && $0.attributes.servesOwnPods }
+        return nodes.keeping { $0.attributes.canDeliver || $0.name == onlyPodNode && $0.attributes.servesOwnPods }
     }
 
     /// Those of the `nodes` that are `preferred`; all if none is.
     private static func preferredNodesOrAll(_ nodes: [LiveNode], preferred: TrafficNodes) -> [LiveNode] {
         guard preferred != .everywhere, nodes.contains(where: { preferred.includes($0.name) }) else { return nodes }
-        return nodes.filter { preferred.includes($0.name) }
+        return nodes.keeping { preferred.includes($0.name) }
     }
 
     /// The `nodes` in the subnet of `address`. If there are none, those with an interface named in their settings; of
     /// these only the ones whose named interface has no address, if there are any.
     static func nodesInSubnetOrFallback(of address: IPAddress, among nodes: [LiveNode]) -> [LiveNode] {
-        let near = nodes.filter { $0.attributes.mayHaveSubnet(containing: address) }
+        let near = nodes.keeping { $0.attributes.mayHaveSubnet(containing: address) }
         guard near.isEmpty else { return near }
         let named = nodes.filter(\.attributes.hasNamedInterface)
         let unnumbered = named.filter(\.attributes.hasUnnumberedInterface)
@@ -115,7 +115,7 @@ package struct Election: Hashable, Sendable {
         // A MetalLB speaker chooses once for all addresses of a Service.
         let subject = usesMetalLBRule ? first ?? address : address
         func near(_ nodes: [LiveNode]) -> [LiveNode] {
-            Self.nodesInSubnetOrFallback(of: subject, among: nodes.filter { serve.includes($0.name) })
+            Self.nodesInSubnetOrFallback(of: subject, among: nodes.keeping { serve.includes($0.name) })
         }
         var eligible = near(eligibleNodes)
         if eligible.isEmpty { eligible = near(fallbackNodes) }
@@ -156,7 +156,7 @@ package struct Election: Hashable, Sendable {
     /// The candidates for `address` among the `able` nodes. If its hash order begins with a node that exchanges no
     /// owner records with this one, the order alone decides; that node does the same.
     static func candidates(among able: [LiveNode], for address: IPAddress) -> Candidates {
-        let recordPeers = able.filter(\.exchangesRecords)
+        let recordPeers = able.keeping(\.exchangesRecords)
         guard recordPeers.count < able.count else { return Candidates(nodes: able, usesOwnerRecords: true) }
         let leader = Self.sortedByHash(able.map(\.name), for: address.description).first
         return recordPeers.contains { $0.name == leader }
@@ -200,5 +200,12 @@ package struct Election: Hashable, Sendable {
         nodes.map { node in (digest: SHA256.digest("\(node)#\(subject)".utf8), node: node) }
             .sorted { $0.digest.lexicographicallyPrecedes($1.digest) }
             .map(\.node)
+    }
+}
+
+extension [Election.LiveNode] {
+    /// Like `filter`, but makes no copy if all nodes pass. They usually do, and the election runs for each address.
+    fileprivate func keeping(_ isIncluded: (Element) -> Bool) -> Self {
+        allSatisfy(isIncluded) ? self : filter(isIncluded)
     }
 }
