@@ -71,7 +71,8 @@ struct Account {
         guard let node = open.incident.node else { return }
         let id: String = open.incident.id
         let affected = Set<String>(open.affected)
-        for entry in inventory.entries where entry.app.state == .up && affected.contains(entry.app.name) {
+        // Also of an app that is not known to be up yet: its Service leaves `open.services` below.
+        for entry in inventory.entries where entry.app.state != .down && affected.contains(entry.app.name) {
             let places: Set<String> = entry.app.service.flatMap { ObjectKey($0) }.map(faults.places) ?? []
             let hadPodsThere: Bool = entry.app.service.map(open.services.contains) == true
             guard hadPodsThere, !places.contains(node) || conditions[node]?.isDown == true else { continue }

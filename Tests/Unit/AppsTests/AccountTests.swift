@@ -26,6 +26,16 @@ import Testing
         return entry
     }
 
+    @Test mutating func aMoveIsRememberedWhileTheNewPodIsInDoubt() {
+        home.unplug("b")
+        _ = home.look(after: 10)
+        home.place("pihole", on: ["c"])
+        home.facts.unansweredServices = ["home/pihole"]
+        #expect(home.incidents().first?.contains("moved") == false)
+        home.facts.unansweredServices = []
+        #expect(home.incidents().first?.contains("Pihole has moved to c.") == true)
+    }
+
     @Test mutating func aDeadNodeIsOneIncidentUntilItsAppsAreBack() {
         home.unplug("b")
         let status = home.look(after: 10)
