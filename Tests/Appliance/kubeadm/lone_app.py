@@ -101,9 +101,10 @@ class LoneApp:
         """Watches the app after its node's return. Returns how long after that the last request failed."""
         with Visitor(self._lan.client, self.address) as visitor:
             time.sleep(since + RECOVERY_SECONDS + _STEADY_SECONDS - time.monotonic())
-            last = max(visitor.failed(), default=since) - since
-        assert last < RECOVERY_SECONDS, self._cluster.admin("kubectl get pods --output=wide")
-        return last
+            failed = [began - since for began in visitor.failed()]
+        late = ", ".join(f"{seconds:.2f}" for seconds in failed if seconds >= RECOVERY_SECONDS)
+        assert not late, f"failed {late} s after the return\n{self._cluster.admin('kubectl get pods --output=wide')}"
+        return max(failed, default=0.0)
 
 
 @contextmanager
