@@ -20,8 +20,8 @@ struct Suspect {
     /// How late a kubelet's renewal may be. It adds up to 4 % of jitter itself.
     private static let renewalMargin = Duration.milliseconds(1_500)
     /// The time between two rounds: until the node is lost, and from then on.
-    private static let (shortPeriod, longPeriod) = (Duration.seconds(1), Duration.seconds(5))
-    /// How long the evidence of a round counts.
+    private static let (shortPeriod, longPeriod) = (Duration.seconds(1), Duration.seconds(2))
+    /// How long the evidence of a round counts. It outlasts a period, or an eviction could have to wait for a round.
     private static let freshTime = Duration.seconds(3)
 
     private(set) var state = State.unknown

@@ -132,6 +132,18 @@ private func affinity(_ comparison: String) -> String {
         #expect(rig.instance.counts["taint"] == 2)
     }
 
+    @Test(arguments: 13..<19) func aNodeThatBecomesResponsibleWaitsForNoNewRound(seconds: Int) {
+        var rig = Rig()
+        rig.add("c")
+        rig.situation.hosts["c"] = HostState(.alive, .reachable)
+        rig.situation.leader = "c"
+        rig.pass(seconds: seconds)
+        #expect(rig.evictionCount == 0)
+        rig.situation.leader = "a"
+        rig.pass(seconds: 1)
+        #expect(rig.evictionCount == 1)
+    }
+
     @Test func theRateIsLimited() {
         var rig = Rig()
         rig.podCount = 25
