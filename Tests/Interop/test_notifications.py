@@ -226,8 +226,9 @@ def test_ntfy_hears_of_a_power_cut(request, folder, victim):
             (first,) = wait_for(ntfy, 1)
             assert re.match(rf"{dead} is unreachable since {TIME}\. Jellyfin is down", first)
             cluster.power_on(dead)
-            cluster.control.start()
+            # In this order the server never sees the app down.
             pod.start()
+            cluster.control.start()
             wait_for(ntfy, 2)
             time.sleep(TURN_SECONDS + 15)
             assert [(each["title"], each["tags"]) for each in ntfy.published()] == [
@@ -235,3 +236,5 @@ def test_ntfy_hears_of_a_power_cut(request, folder, victim):
             ], ntfy.messages()
             last = ntfy.messages()[1]
             assert re.fullmatch(rf"Resolved: {dead} was unreachable {SPAN}\.{END} Jellyfin is up again\.{CLOCK}", last)
+            if victim == "server":
+                cluster.nodes[dead].wait_for_line(f"^{dead} was unreachable .* Jellyfin is up again")

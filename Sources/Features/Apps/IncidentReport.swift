@@ -7,7 +7,8 @@ import Wire
 /// kind 14 | version 2 | sender: length 1, name | 1 if its pods have not replied since its boot 1 | entries to the end
 /// entry: id: length 1, text | kind: length 1, text | rank 1 | seconds until an alarm is allowed 2
 ///        | 1 if the start was not seen 1 | age of the start 4
-///        | age of the cause's end 4 | number of apps 1 | hash of each app's name 4
+///        | age of the cause's end 4 | the apps that are down | the apps that have recovered
+/// apps: their number 1 | hash of each name 4
 /// ```
 ///
 /// While the cause lasts, its age has all bits set. Version 1 of this kind is about notifications.
@@ -26,9 +27,11 @@ public struct IncidentReport: Hashable, Sendable {
         var causeEndAgeSeconds: UInt32?
         /// Those that are down now.
         var apps: [UInt32] = []
+        /// Those that were down, and have been seen up since.
+        var recoveredApps: [UInt32] = []
     }
 
-    /// The most entries, and the most apps of each.
+    /// The most entries, and the most apps in each list.
     static let (entryLimit, appLimit): (Int, Int) = (30, 100)
     private static let head: [UInt8] = [14, 2]
     /// What fits into one packet.
@@ -64,6 +67,7 @@ public struct IncidentReport: Hashable, Sendable {
             let causeEndAge: UInt32 = try reader.read()
             entry.causeEndAgeSeconds = causeEndAge == .max ? nil : causeEndAge
             for _ in 0..<(try reader.read(UInt8.self)) { entry.apps.append(try reader.read()) }
+            for _ in 0..<(try reader.read(UInt8.self)) { entry.recoveredApps.append(try reader.read()) }
             entries.append(entry)
         }
     }
@@ -81,8 +85,10 @@ public struct IncidentReport: Hashable, Sendable {
             longer.write(entry.graceSeconds)
             longer.write(entry.isStartUnknown ? 1 : 0 as UInt8)
             for age in [entry.startAgeSeconds, entry.causeEndAgeSeconds ?? .max] { longer.write(age) }
-            longer.write(UInt8(min(entry.apps.count, Self.appLimit)))
-            for app in entry.apps.prefix(Self.appLimit) { longer.write(app) }
+            for apps in [entry.apps, entry.recoveredApps] {
+                longer.write(UInt8(min(apps.count, Self.appLimit)))
+                for app in apps.prefix(Self.appLimit) { longer.write(app) }
+            }
             if longer.bytes.count <= Self.limitBytes { writer = longer }
         }
         return writer.bytes

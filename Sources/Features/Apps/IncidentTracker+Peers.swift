@@ -14,7 +14,9 @@ extension IncidentTracker {
                 graceSeconds: UInt16(clamping: each.progress.graceSeconds),
                 isStartUnknown: incident.startUnknown == true, startAgeSeconds: UInt32(clamping: now - incident.start),
                 causeEndAgeSeconds: incident.causeEnd.map { UInt32(clamping: now - $0) },
-                apps: each.progress.members.intersection(down).map(IncidentReport.key(app:)).sorted())
+                apps: each.progress.members.intersection(down).map(IncidentReport.key(app:)).sorted(),
+                recoveredApps: each.affected.filter { !each.progress.members.contains($0) }
+                    .map(IncidentReport.key(app:)))
         }
     }
 
@@ -53,6 +55,18 @@ extension IncidentTracker {
                 memberships[name] = entry.id
             }
             open[entry.id]?.merge(entry, at: now)
+            if entry.rank == .notable { addRecovered(entry.recoveredApps.compactMap { names[$0] }, to: entry.id) }
+        }
+    }
+
+    /// Completes an incident that has ended. A node that was off may never have seen its apps down, and may still be
+    /// the one that notifies of the end.
+    private mutating func addRecovered(_ names: [String], to id: String) {
+        guard open[id]?.isSettling == true else { return }
+        for name in names where !open.values.contains(where: { $0.affected.contains(name) }) {
+            open[id]?.affected.append(name)
+            // Its texts are written when it begins to settle.
+            open[id]?.progress.quietSeconds = 0
         }
     }
 

@@ -17,10 +17,11 @@ import Wire
     @Test func aReportHasTheseBytes() throws {
         let entry = IncidentReport.Entry(
             id: "x", kind: "k", rank: .maintenance, graceSeconds: 258, isStartUnknown: true, startAgeSeconds: 9,
-            apps: [0x0102_0304])
+            apps: [0x0102_0304], recoveredApps: [5])
         let report = IncidentReport(from: "a", awaitsOwnPods: true, entries: [entry])
         let bytes: [UInt8] = [
-            14, 2, 1, 0x61, 1, 1, 0x78, 1, 0x6b, 2, 1, 2, 1, 0, 0, 0, 9, 255, 255, 255, 255, 1, 1, 2, 3, 4,
+            14, 2, 1, 0x61, 1, 1, 0x78, 1, 0x6b, 2, 1, 2, 1, 0, 0, 0, 9, 255, 255, 255, 255, 1, 1, 2, 3, 4, 1, 0, 0,
+            0, 5,
         ]
         #expect(report.bytes == bytes)
         #expect(try IncidentReport(bytes) == report)
@@ -44,6 +45,35 @@ import Wire
         home.situation.newReports = [IncidentReport(from: "b", entries: [entry])]
         #expect(home.incidents() == ["a was unreachable from 102 to 500. Pihole is down until its pods are ready."])
         #expect(home.alarms.map(\.id) == ["node/a"])
+    }
+
+    @Test mutating func aServerThatWasOffLearnsWhichAppsWereDown() {
+        home.situation.nodes["a"]?.labels["node-role.kubernetes.io/control-plane"] = "true"
+        home.look()
+        var witness = home
+        (witness.situation.nodeName, witness.facts.node) = ("b", "b")
+        witness.situation.hosts["b"] = nil
+        witness.unplug("a")
+        for _ in 0..<5 { witness.look(after: 10) }
+        witness.plug("a")
+        func report() -> [IncidentReport] {
+            let entries = witness.chronicle.tracker.reportEntries(down: [], at: witness.moment.seconds)
+            return [IncidentReport(from: "b", entries: entries)]
+        }
+        witness.look()
+
+        home.boot(after: 50)
+        home.situation.isCurrent = false
+        home.look()
+        home.situation.newReports = report()
+        home.look()
+        home.situation.isCurrent = true
+        for _ in 0..<6 {
+            home.look(after: 5)
+            home.situation.newReports = report()
+        }
+        home.look(after: 30)
+        #expect(home.alarms.map(\.effects) == ["Pihole and Traefik are up again."])
     }
 
     @Test mutating func nodesThatKnowDifferentCausesAgreeOnOneIncident() {
