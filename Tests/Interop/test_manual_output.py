@@ -17,7 +17,8 @@ HTTP = [{"name": "web", "port": 80, "targetPort": 8080}]
 def general(text):
     """Without the version, the leader, the times, the padding, and the remark about the clock."""
     text = re.sub(r" \(\w+'s clock is not synchronized\.\)", "", text)
-    return " ".join(re.sub(r"^lbd [\d.]+|leader \w+|no leader|since \d\d:\d\d( [A-Z]{3,4}\b)?", "…", text).split())
+    since = r"since (\w+ \d+, )?\d\d:\d\d( [A-Z]{3,4}\b)?"
+    return " ".join(re.sub(rf"^lbd [\d.]+|leader \w+|no leader|{since}", "…", text).split())
 
 
 def test_the_manual_shows_the_real_output(tmp_path):
