@@ -16,13 +16,15 @@ SWIFT := $(AS_OWNER) swift
 # would make plain `swift test` compile everything again.
 TEST_FLAGS := --build-tests -Xswiftc -warnings-as-errors
 QUICK_TEST := $(AS_OWNER) scripts/swift-test .build-quick
-OPTIMIZED_TEST := LBD_TIER=long $(AS_OWNER) scripts/swift-test .build-optimized
+TIER := long
+OPTIMIZED_TEST = LBD_TIER=$(TIER) $(AS_OWNER) scripts/swift-test .build-optimized
 SIMULATIONS := ^(Simulation\.|SWIMTests\.NetworkTests/)
 # ONLY=… is an expression for pytest's -k. Otherwise the tests in Tests/check.txt run, or all with VARIANTS=1.
 NAMED = $(if $(ONLY),-k '$(ONLY)')
 IS_LONG = $(filter 1,$(VARIANTS))
 SELECTION = $(or $(NAMED),$(if $(IS_LONG),,-m check))
-DOCS_TEST = LBD_BINARY=$(CURDIR)/.build-quick/debug/lbd $(AS_OWNER) $(PYTEST) $(NAMED) --quiet Tests/Docs
+DOCS_BUILD := .build-quick
+DOCS_TEST = LBD_BINARY=$(CURDIR)/$(DOCS_BUILD)/debug/lbd $(AS_OWNER) $(PYTEST) $(NAMED) --quiet Tests/Docs
 # In batches: with --parallel, swift format opens all its files at once, and Debian's default limit is 1024.
 SWIFT_FORMAT := xargs --null --max-args=500 $(SWIFT) format
 GREP_TESTS := grep --recursive --include='*.swift' --null --line-regexp 'import Testing' Package.swift Sources Tests
@@ -170,12 +172,15 @@ check-quick: quick-tests ## unit tests, the docs, and a few seeds of the simulat
 	$(QUICK_TEST)
 	$(DOCS_TEST)
 
-unit-tests: quick-tests
-	LBD_TIER=check $(QUICK_TEST) --skip '$(SIMULATIONS)'
+# Without optimization, the seeds take longer than the optimized build. The unit tests share that build.
+unit-tests failed-seeds: TIER := check
+unit-tests: DOCS_BUILD := .build-optimized
+unit-tests: packages-quick optimized-tests
+	$(OPTIMIZED_TEST) --skip '$(SIMULATIONS)'
 	$(DOCS_TEST)
 
-failed-seeds:
-	LBD_TIER=check LBD_TEST_SECONDS=3600 $(QUICK_TEST) --filter '$(SIMULATIONS)'
+failed-seeds: optimized-tests
+	LBD_TEST_SECONDS=3600 $(OPTIMIZED_TEST) --filter '$(SIMULATIONS)'
 
 long-tests: simulation
 	$(OPTIMIZED_TEST) --skip '$(SIMULATIONS)'
@@ -255,8 +260,7 @@ real-programs: root $(PACKAGED) ## the tests of the package and the whole daemon
 
 # Builds and the simulation know no clock, so they get the processor time that the tests leave.
 check: root packages-check ## lint, unit tests, seeds that once failed, the package, and one real test for each kind of fault
-	$(MAKE) lint
-	scripts/meanwhile '$(MAKE) --jobs=2 $(PACKAGED) test-systems' $(MAKE) unit-tests
+	scripts/meanwhile '$(MAKE) --jobs=2 $(PACKAGED) test-systems' $(MAKE) --jobs=1 lint unit-tests
 	scripts/meanwhile '$(MAKE) $(if $(IS_LONG),long-tests,failed-seeds)' $(MAKE) --jobs=1 real-programs
 
 check-long: root ## make check with all tests of real programs, Debian 12, and the whole simulation
