@@ -27,7 +27,7 @@ public struct IncidentReport: Hashable, Sendable {
         var causeEndAgeSeconds: UInt32?
         /// Those that are down now.
         var apps: [UInt32] = []
-        /// Those that were down, and have been seen up since.
+        /// Those that were down, and have since been seen up, deleted or unmonitored.
         var recoveredApps: [UInt32] = []
     }
 

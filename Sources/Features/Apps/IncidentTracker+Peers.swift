@@ -55,13 +55,13 @@ extension IncidentTracker {
                 memberships[name] = entry.id
             }
             open[entry.id]?.merge(entry, at: now)
-            if entry.rank == .notable { addRecovered(entry.recoveredApps.compactMap { names[$0] }, to: entry.id) }
+            if entry.rank == .notable { addRecoveredApps(entry.recoveredApps.compactMap { names[$0] }, to: entry.id) }
         }
     }
 
     /// Completes an incident that has ended. A node that was off may never have seen its apps down, and may still be
     /// the one that notifies of the end.
-    private mutating func addRecovered(_ names: [String], to id: String) {
+    private mutating func addRecoveredApps(_ names: [String], to id: String) {
         guard open[id]?.isSettling == true else { return }
         for name in names where !open.values.contains(where: { $0.affected.contains(name) }) {
             open[id]?.affected.append(name)
