@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
+import logging
 import socket
+import struct
 import threading
 import time
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -18,6 +19,9 @@ from .machine import Machine
 _INTERVAL_SECONDS = 0.02
 _CONNECT_SECONDS = 0.9
 """TCP repeats a SYN after a second, which would hide that the first was lost. Only kernels take part in a handshake."""
+_CLOSE_BY_RESET = struct.pack("ii", 1, 0)
+"""For SO_LINGER. A normal close leaves a socket in TIME_WAIT in the pod. kube-proxy's masquerading may choose that
+socket's port again, and Linux then rejects the SYN, which has nothing to do with lbd."""
 
 
 class Visitor(Scope):
@@ -48,12 +52,17 @@ class Visitor(Scope):
             self._requests.append((time.monotonic(), self._threads.submit(self._fetch)))
 
     def _fetch(self) -> str:
-        with contextlib.suppress(OSError), self._host.namespace.entered():
-            with socket.create_connection((self._address, 80), _CONNECT_SECONDS) as connection:
+        with self._host.namespace.entered(), socket.socket() as connection:
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _CLOSE_BY_RESET)
+            try:
+                connection.settimeout(_CONNECT_SECONDS)
+                connection.connect((self._address, 80))
                 connection.settimeout(10)
                 connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
                 return connection.makefile().read().partition("\n\n")[2]
-        return ""
+            except OSError as error:
+                logging.warning("%.3f: the request from port %d: %s", time.time(), connection.getsockname()[1], error)
+                return ""
 
 
 def bypassed(machine: Machine, service: str) -> dict[str, str]:
