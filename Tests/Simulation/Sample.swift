@@ -24,7 +24,7 @@ struct Sample {
     static let routed = Sample(first: 30_000, few: 30, many: 100)
     static let resources = Sample(first: 50_000, few: 20, many: 100, onceFailed: [50_067, 50_472, 50_682])
     static let leased = Sample(
-        first: 90_000, few: 10, many: 100, onceFailed: [4, 90_003, 90_019, 90_058, 90_098, 90_125])
+        first: 90_000, few: 10, many: 100, onceFailed: [4, 90_003, 90_012, 90_019, 90_058, 90_098, 90_125])
     static let forwards = Sample(first: 200_000, few: 15, many: 100, onceFailed: [200_011, 200_076, 200_099])
     static let leasedForwards = Sample(first: 210_000, few: 5, many: 25, onceFailed: [210_047])
     static let deadRouters = Sample(first: 220_000, few: 3, many: 10)

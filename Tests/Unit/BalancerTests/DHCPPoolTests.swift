@@ -165,6 +165,24 @@ import Wire
         #expect(ingress("udp", in: rig) == ["192.168.1.60"])
     }
 
+    /// The server would refuse the address under another name.
+    @Test(arguments: [true, false]) func aNewLeaderSharesTheLeaseOfADepartingService(isDeleted: Bool) throws {
+        let sharing = ["metallb.io/allow-shared-ip": "dns"]
+        var old = Rig.leader(pools: Self.pools(), services: [.named("tcp", port: 53, annotations: sharing)])
+        let identity = try #require(Self.leases(Self.drainDHCPEvents(&old)).first?.identity)
+        Self.grant(identity, 60, to: &old)
+        var departing = try #require(old.services[.named("tcp")])
+        if isDeleted { departing.isBeingDeleted = true } else { departing.isLoadBalancer = false }
+
+        var rig = Rig.leader(pools: Self.pools(), services: [departing, .named("udp", port: 54, annotations: sharing)])
+        rig.pass(.seconds(60))
+        let asked = Self.drainDHCPEvents(&rig)
+        #expect(Self.leases(asked).map(\.identity.clientIdentifier) == [identity.clientIdentifier])
+        #expect(!asked.contains { if case .release = $0 { true } else { false } })
+        #expect(ingress("udp", in: rig) == ["192.168.1.60"])
+        #expect(rig.services[.named("udp")]?.annotations[Service.leaseAnnotation] == "key:dns")
+    }
+
     /// Routers resolve a host name to the device that requested it last.
     @Test func twoServicesWithOneNameGetDifferentHostNames() throws {
         var second = Service.named("web", port: 81)

@@ -184,9 +184,7 @@ extension Allocator {
         markFreedAndWakeWaitingServices(
             book.reserve(addresses, for: service.metadata.key, sharing: request.sharing), in: &turn)
         // The other Services that share a lease may be deleted before this write takes effect.
-        for address in addresses where dhcpLeases.holder(of: address) != nil {
-            queueDHCPLeaseRequestIfNew(of: address, for: service)
-        }
+        for address in addresses { joinExistingDHCPLease(of: address, for: service.metadata.key) }
         let holdings = assignmentState(of: service).assigned
         let remnants = oldAddressesToKeep(of: holdings, beside: addresses, for: request, at: turn.now)
         // A Service that moves to another network keeps its address of the other family, which is not reported.

@@ -54,6 +54,15 @@ extension Allocator {
         dhcpLeases.queueLeaseRequestIfNew(for: key, as: holder ?? key.description, pool: pool.name, preferring: address)
     }
 
+    /// Adds the Service `key` to those that need the lease of `address`, if it has one. A new leader has not taken over
+    /// the lease of a Service that is being deleted, so it finds that one in the history.
+    mutating func joinExistingDHCPLease(of address: IPAddress, for key: ObjectKey) {
+        guard let pool = pools.dhcpPool(of: address),
+            let holder = dhcpLeases.holder(of: address) ?? dhcpLeases.history.holders[address]
+        else { return }
+        dhcpLeases.queueLeaseRequestIfNew(for: key, as: holder, pool: pool.name, preferring: address)
+    }
+
     /// Releases the leases that no Service or port forward needs. Returns whether the leased addresses have changed.
     mutating func releaseUnusedDHCPLeases(for cluster: Cluster, in turn: inout Turn) -> Bool {
         guard isLeader, forwardedPorts.isComplete else { return false }

@@ -22,7 +22,7 @@ struct LeaseHistory {
     /// Records the leases that the Services have now, and those that have ended.
     mutating func recordCurrentAndEndedLeases(in cluster: Cluster, leasedFrom pools: Pools, at now: Instant) {
         var new: [DHCPLeases.Holder: IPv4Address] = [:]
-        for service in cluster.services.values where service.isLoadBalancer {
+        for service in cluster.services.values {
             guard let holder = service.text(ofAnnotation: Service.leaseAnnotation) else { continue }
             // The annotation stays on a Service that has moved to another pool.
             for case .ip(let text) in service.ingress {
