@@ -228,6 +228,9 @@ def test_ntfy_hears_of_a_power_cut(request, folder, victim):
             cluster.power_on(dead)
             # In this order the server never sees the app down.
             pod.start()
+            if victim == "server":
+                # If the API server is back before the others' reports arrive, the server has no incident to end.
+                eventually("the server has the incident", lambda: cluster.nodes[dead].status().get("incidents"))
             cluster.control.start()
             wait_for(ntfy, 2)
             time.sleep(TURN_SECONDS + 15)
