@@ -43,7 +43,7 @@ import Wire
         let codec = isEncrypted ? codec(.aes256) : Codec()
         var datagram = [UInt8](repeating: 0xFF, count: 100)
         try codec.encode(user: [1, 2, 3], nonce: ([0] + Self.nonce).dropFirst(), into: &datagram)
-        #expect(datagram == (try codec.encode([.user([1, 2, 3])], nonce: Self.nonce)))
+        #expect(try codec.encode([.user([1, 2, 3])], nonce: Self.nonce) == datagram)
     }
 
     @Test func noNonceIsHandedOutTwice() throws {

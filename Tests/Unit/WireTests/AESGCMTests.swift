@@ -76,7 +76,7 @@ import Testing
         for number in UInt8(0)..<4 {
             let nonce = Array(repeating: number, count: 12)
             let bytes = try cipher.sealed([3, 4, 5, number], nonce: nonce)
-            #expect(bytes == (try AESGCM(key: key).sealed([3, 4, 5, number], nonce: nonce)))
+            #expect(try AESGCM(key: key).sealed([3, 4, 5, number], nonce: nonce) == bytes)
             #expect(throws: CryptoError.notAuthentic) { try cipher.opened(bytes.prefix(3), nonce: nonce) }
             #expect(try cipher.opened(bytes[...], nonce: nonce) == [3, 4, 5, number])
             #expect(throws: CryptoError.notAuthentic) {
