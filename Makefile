@@ -151,7 +151,7 @@ lint: ## formatting, as .swift-format says; new scripts by flake8 and shellcheck
 	@scripts/install-packages $(LINT_PACKAGES)
 	$(GREP_TESTS) --files-without-match | $(SWIFT_FORMAT) lint --strict --parallel
 	$(GREP_TESTS) --files-with-matches | $(SWIFT_FORMAT) lint --strict --parallel $(TEST_STYLE)
-	scripts/lint-test-arguments
+	scripts/lint-test-macros
 	scripts/lint-scripts
 	scripts/lint-ansible
 
