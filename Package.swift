@@ -42,27 +42,7 @@ func unitTests(
 
 let package = Package(
     name: "lbd",
-    products: [
-        .executable(name: "lbd", targets: ["lbd"]),
-        // For the fuzzers, which are a package of their own.
-        .library(name: "Wire", targets: ["Wire"]),
-        .library(name: "Apps", targets: ["Apps"]),
-        .library(name: "ARP", targets: ["ARP"]),
-        .library(name: "BGP", targets: ["BGP"]),
-        .library(name: "Forwarding", targets: ["Forwarding"]),
-        .library(name: "DHCP", targets: ["DHCP"]),
-        .library(name: "Balancer", targets: ["Balancer"]),
-        .library(name: "Connections", targets: ["Connections"]),
-        .library(name: "Heartbeat", targets: ["Heartbeat"]),
-        .library(name: "KubeWatch", targets: ["KubeWatch"]),
-        .library(name: "MDNS", targets: ["MDNS"]),
-        .library(name: "NetLink", targets: ["NetLink"]),
-        .library(name: "Notifications", targets: ["Notifications"]),
-        .library(name: "PortMapping", targets: ["PortMapping"]),
-        .library(name: "Rescheduling", targets: ["Rescheduling"]),
-        .library(name: "SWIM", targets: ["SWIM"]),
-        .library(name: "Varlink", targets: ["Varlink"]),
-    ],
+    products: [.executable(name: "lbd", targets: ["lbd"])],
     targets: [
         library("CSystemd", "libsystemd", debian: "libsystemd-dev"),
         library("CCurl", "libcurl", debian: "libcurl4-openssl-dev"),
@@ -311,3 +291,19 @@ let package = Package(
     ],
     swiftLanguageModes: [.v6]
 )
+
+// They link only with libFuzzer, which brings their `main`. Tests/Fuzz/build.sh asks for both.
+if Context.environment["LBD_FUZZ"] != nil {
+    let decoders: KeyValuePairs = [
+        "ARP": "ARP", "Apps": "Apps", "BFD": "BGP", "BGP": "BGP", "Balancer": "Balancer", "Clients": "ARP",
+        "Connections": "Connections", "DHCP": "DHCP", "Forwarding": "Forwarding", "Heartbeat": "Heartbeat",
+        "JSON": "KubeWatch", "MDNS": "MDNS", "NetLink": "NetLink", "Notifications": "Notifications",
+        "PortMapping": "PortMapping", "Rescheduling": "Rescheduling", "SWIM": "SWIM", "Varlink": "Varlink",
+    ]
+    for (name, module) in decoders {
+        package.targets.append(
+            .executableTarget(
+                name: "Fuzz\(name)", dependencies: [.target(name: module), "Wire"],
+                path: "Tests/Fuzz/Sources/Fuzz\(name)", swiftSettings: [.unsafeFlags(["-parse-as-library"])]))
+    }
+}
