@@ -86,15 +86,9 @@ enum Arguments: Hashable {
             ("print", $0)
         }
 
-    /// getopt accepts any unique prefix. These were unique in an earlier release.
-    private static let abbreviations = [
-        "--r": "--remove", "--re": "--remove", "--n": "--no-join", "--no": "--no-join", "--no-": "--no-join",
-        "--d": "--dhcp", "--p": "--print",
-    ]
-
     /// Parses `words`, the command line with the program's name in front.
     static func parse(_ words: [String]) throws(UsageError) -> Arguments {
-        var vector: [UnsafeMutablePointer<CChar>?] = words.map { strdup(abbreviations[$0] ?? $0) } + [nil]
+        var vector: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
         defer { vector.forEach { free($0) } }
         var given: [String: String] = [:]
         lbd_getopt_reset()

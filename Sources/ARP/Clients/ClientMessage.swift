@@ -10,7 +10,7 @@ public import Wire
 /// `heardAt` and `toldAt` in milliseconds, 49 days at most. All numbers are in network byte order.
 ///
 /// An entry last seen more than three weeks ago is an idle report: the share node in `belief` has no connection of that
-/// host. No node keeps a client for that long, so release 0.3 drops the entry as expired.
+/// host. No node keeps a client for that long.
 public enum ClientMessage: Hashable, Sendable {
     /// The sender knows these clients.
     case clients([Client])

@@ -7,8 +7,6 @@ struct LeaseVerdict {
     private static let renewalDelay = Duration.seconds(3)
     /// How long the gossip may take to find a daemon after that has renewed its Lease.
     private static let gossipJoinTimeout = Duration.seconds(3)
-    /// How long a daemon before 0.7 may take to get the gossip's port after a speaker of MetalLB has closed it.
-    private static let portRetryInterval = Duration.seconds(3)
     /// How long the host of a daemon that the gossip has never reached may be unreachable. Such nodes cannot hand
     /// addresses over, so a link that renegotiates should move nothing.
     private static let outageLimit = Duration.milliseconds(2_700)
@@ -45,14 +43,13 @@ struct LeaseVerdict {
             if evidence.hasRepliedDirectly || !hasReadyPeers { daemon = .joining }
             return
         }
-        let portDue = evidence.speakerLeftAt?.advanced(by: Self.portRetryInterval)
-        let due = max(seenAt, portDue ?? seenAt).advanced(by: Self.gossipJoinTimeout)
+        let due = max(seenAt, evidence.speakerLeftAt ?? seenAt).advanced(by: Self.gossipJoinTimeout)
         if wasBlocked || due <= now {
             daemon = .blocked
         } else {
             blockedAt = due
             // In place of a speaker, it announces nothing until it has got the port.
-            if portDue == nil || !hasReadyPeers { daemon = .joining }
+            if evidence.speakerLeftAt == nil || !hasReadyPeers { daemon = .joining }
         }
     }
 

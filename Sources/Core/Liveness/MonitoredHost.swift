@@ -147,7 +147,7 @@ struct MonitoredHost {
         daemon = daemonState(at: now)
     }
 
-    /// A daemon before 0.6 would not wait for the outcome of a partition before it fetches connections.
+    /// Whether that node waits for the outcome of a partition before it fetches connections.
     private var tracksPartitions: Bool {
         evidence.attributes?.waitsForStalledOwner == true || evidence.isKnownByLeaseAlone
     }

@@ -77,7 +77,7 @@ struct DaemonLeases {
     /// The attributes in the Lease of the node `name`, expired or not.
     func attributes(of name: String) -> NodeAttributes? { members[name]?.attributes }
 
-    /// The `AttributesVersion` in the Lease of the node `name`; nil for an older daemon's Lease.
+    /// The `AttributesVersion` in the Lease of the node `name`; nil if it has none.
     func attributesVersion(of name: String) -> AttributesVersion? { members[name]?.version }
 
     var ownKey: ObjectKey { ObjectKey(namespace: namespace, name: Lease.nodePrefix + nodeName) }

@@ -24,7 +24,7 @@ package struct DirectMessage: Hashable, Sendable {
         /// Another node got no reply from the sender for this address. The recipient is to probe it too, and report the
         /// result.
         case replyCheckRequest(IPAddress)
-        /// The sender owns this address, and that node may take it back. 0.5 ignores it.
+        /// The sender owns this address, and that node may take it back.
         case offer(IPAddress, to: String)
     }
 

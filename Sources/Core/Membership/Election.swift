@@ -38,7 +38,7 @@ package struct Election: Hashable, Sendable {
 
     /// Whether all eligible nodes prefer nodes with a ready endpoint. Otherwise none does, so all have one order.
     package private(set) var followsPods = false
-    /// Whether all eligible nodes put a ready endpoint before a terminating one, as releases after 0.3 do.
+    /// Whether all eligible nodes put a ready endpoint before a terminating one. Only the gossip says so.
     private var prefersReady = false
 
     init() {}

@@ -60,7 +60,7 @@ extension GossipMetadata {
         writer.write(instance)
         writer.write(sequence)
         var trimmed = attributes
-        while trimmed.gossipText.utf8.count > Self.maximumAttributesLength {
+        while trimmed.text.utf8.count > Self.maximumAttributesLength {
             if let last = trimmed.shareOffer?.macAddresses.keys.max() {
                 trimmed.shareOffer?.macAddresses[last] = nil
                 continue
@@ -73,7 +73,7 @@ extension GossipMetadata {
                 break
             }
         }
-        writer.write(trimmed.gossipText.utf8)
+        writer.write(trimmed.text.utf8)
         return writer.bytes
     }
 }

@@ -20,7 +20,7 @@ struct Chronicle: Sendable {
     private struct File: Codable {
         /// The incidents that people are shown.
         var open: [OpenIncident]
-        /// The others, which 0.6 would take for alarms.
+        /// The others.
         var pending: [OpenIncident]?
         var availability: Availability
         /// When the daemon that wrote it last looked.

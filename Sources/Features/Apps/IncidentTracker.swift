@@ -195,7 +195,7 @@ struct IncidentTracker: Sendable {
         var finished: [OpenIncident] = open.values.filter { $0.progress.quietSeconds >= OpenIncident.settleSeconds }
         for index in finished.indices {
             open[finished[index].incident.id] = nil
-            // A daemon before 0.7 does not say whether it has kept running.
+            // A daemon whose report has not arrived may have kept running.
             let running = situation.hosts.filter { $0.value.isDaemonAlive }.keys
             if finished[index].incident.kind == Incident.powerCut, bootedPeers.isSuperset(of: running) {
                 (finished[index].progress.suppression, finished[index].incident.notable) = (nil, true)

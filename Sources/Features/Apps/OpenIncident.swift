@@ -50,7 +50,7 @@ struct OpenIncident: Codable, Hashable, Sendable {
     var moved: [String: String] = [:]
     /// When it was last seen failing, while this node cannot tell whether it still does.
     var lastSeen: Int?
-    /// nil in a file of 0.6.
+    /// A stored file may lack it.
     private var storedProgress: Progress?
 
     var progress: Progress {

@@ -9,7 +9,7 @@ struct Handover: Hashable, Codable, Sendable {
         var sinceNanoseconds: Int64
         var isOverdue: Bool
         var restored: Set<SocketAddress>
-        /// This and the following are optional, because 0.4 did not write them.
+        /// A stored file may lack this and the following.
         var daemon: UInt64?
         var isLagging: Bool?
         var isPresumed: Bool?
@@ -28,7 +28,7 @@ struct Handover: Hashable, Codable, Sendable {
     var nodes: [String: [IPAddress]]
     /// The ports of the Services with endpoints on the failed nodes.
     var ports: [ServicePort]
-    /// Optional, because 0.4 did not write it.
+    /// A stored file may lack it.
     var history: History?
     private var failed: [String: Node]
     private var leftAtNanoseconds: Int64
@@ -39,10 +39,8 @@ struct Handover: Hashable, Codable, Sendable {
     ) {
         (self.nodes, self.ports, self.history, leftAtNanoseconds) = (nodes, ports, history, now.nanoseconds)
         failed = failures.mapValues {
-            // 0.6 could not read `unresponsive`. The next daemon's probes decide anew.
             Node(
-                cause: $0.cause == .unresponsive ? .recovering : $0.cause, sinceNanoseconds: $0.since.nanoseconds,
-                isOverdue: $0.isOverdue, restored: $0.restored,
+                cause: $0.cause, sinceNanoseconds: $0.since.nanoseconds, isOverdue: $0.isOverdue, restored: $0.restored,
                 daemon: $0.daemon, isLagging: $0.isLagging, isPresumed: $0.isPresumed, isRouted: $0.isRouted)
         }
     }

@@ -24,7 +24,7 @@ struct ServicePort: Hashable, Codable, Sendable {
         var isOnHostNetwork = false
         /// A headless Service that lists it. Its clients may need this very pod.
         var headlessService: String?
-        /// True for the pod of a StatefulSet, for which the same holds. Optional, because a `Handover` of 0.4 lacks it.
+        /// True for the pod of a StatefulSet, for which the same holds. A stored `Handover` may lack it.
         var hasIdentity: Bool?
 
         /// Why no other pod may answer at its address; nil if one may.
@@ -53,7 +53,7 @@ struct ServicePort: Hashable, Codable, Sendable {
 
     var namespace: String
     var name: String
-    /// Optional, because a `Handover` of 0.4 lacks it.
+    /// A stored `Handover` may lack it.
     var portName: String?
     /// The IP protocol; nil for SCTP.
     var transport: Destination.Transport?

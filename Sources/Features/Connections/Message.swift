@@ -16,7 +16,7 @@ import Wire
 /// 7 end
 /// 8 busy
 /// 9 hold
-/// 10 check    connections                         0.4 ignores it
+/// 10 check    connections
 /// 11 unknown
 ///
 /// a connection: protocol 1 | state 1 | assured 1 | timeout 4 | client, destination, server, peer: address | port 2

@@ -26,8 +26,7 @@ struct Plan: Hashable, Sendable {
             else { continue }
             nodes[address] = endpoint.nodeName ?? nodes[address]
         }
-        // A previous owner on 0.4 lists finished queries too.
-        for connection in all where !connection.isFinishedQuery {
+        for connection in all {
             if let node = nodes[connection.server.address], participants.contains(node) {
                 // An entry would pin the flow to a pod that is about to end. Without one, the bypass picks another.
                 if connection.transport == TrackedConnection.udp, hosts[node]?.daemon == .shuttingDown { continue }

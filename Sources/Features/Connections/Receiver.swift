@@ -218,7 +218,7 @@ struct Receiver {
             return startNextRequestOrEndRound(rest.filter { $0.node != call.node } + again, at: now, &directives)
         }
         guard !round.mayCancel else {
-            return postpone("\"\(call.node)\" does not reply, or its lbd is too old", &directives)
+            return postpone("\"\(call.node)\" does not reply", &directives)
         }
         endRound(hasFailed: true, at: now, &directives)
     }

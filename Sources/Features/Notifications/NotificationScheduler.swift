@@ -45,7 +45,7 @@ struct NotificationScheduler {
     /// How long a node that was cut off waits before it sends. It has taken the others for dead, and their reports must
     /// correct that first. A shorter separation does not count, so that a flapping link holds nothing back.
     private static let reunionTime: Duration = .seconds(10)
-    /// The row of the `HourlyLimit` in the ledger's table. lbd 0.6 skips it.
+    /// The row of the `HourlyLimit` in the ledger's table.
     private static let limitKey: String = "sent"
 
     private let nodeName: String

@@ -2,7 +2,7 @@ import FoundationEssentials
 import Wire
 
 /// The record of a forward: how it may be requested, and what became of the last request. The Lease `lbd-forwards` has
-/// these as JSON. The optional keys may be missing, since lbd 0.4 neither writes nor keeps them.
+/// these as JSON.
 struct Entry: Hashable, Codable, Sendable {
     /// In the order in which they are tried.
     enum Method: String, Codable, CaseIterable {
@@ -19,7 +19,7 @@ struct Entry: Hashable, Codable, Sendable {
 
     /// Leaves room for forwards that are being removed.
     static let limit = 2 * Wishes.limit
-    /// The problem of a new entry. Without one, lbd 0.4 would show it as open.
+    /// The problem of a new entry.
     static let unasked = "its node has not asked the router yet"
 
     var forward: Forward

@@ -5,7 +5,7 @@ struct SavedForwards: Equatable {
 
     /// Those that are granted and wanted. They are renewed after a start without the API server.
     var open: [Entry] = []
-    /// The others, which lbd 0.4 does not read.
+    /// The others.
     var closing: [Entry] = []
 
     var entries: [Entry] { open + closing }

@@ -30,7 +30,7 @@ struct Replacements: Equatable {
         var pod: String
         var node: String
         var image: String
-        /// True if no pull has failed, but the pod has been in ContainerCreating for too long. 0.6 does not write it.
+        /// True if no pull has failed, but the pod has been in ContainerCreating for too long.
         var isStuck: Bool?
 
         private enum CodingKeys: String, CodingKey {

@@ -3,9 +3,9 @@ public import Wire
 /// Detects other live daemons with this node's name, by probing the hosts where one may be.
 ///
 /// The gossip cannot detect them: what it says may be about an old address of this very host, and two daemons with one
-/// name never become members of each other's group. The probe is an `inquiry` about the sender's own name, which
-/// releases up to 0.3 ignore. The reply is a `finding` whose `node` is the address that the other daemon gossips at. It
-/// repeats a random number, so that a replayed packet proves nothing.
+/// name never become members of each other's group. The probe is an `inquiry` about the sender's own name. The reply is
+/// a `finding` whose `node` is the address that the other daemon gossips at. It repeats a random number, so that a
+/// replayed packet proves nothing.
 public struct DuplicateNameDetector: Sendable {
     /// How often a host that has replied is probed.
     private static let period = Duration.seconds(5)

@@ -17,8 +17,7 @@ public struct HeartbeatPayload: Hashable, Sendable {
 }
 
 extension HeartbeatPayload {
-    /// `isSteady` is the top bit of the interval. Releases up to 0.3 refuse a longer packet, and ignore the interval of
-    /// a sender without addresses.
+    /// `isSteady` is the top bit of the interval.
     private static let steadyBit: UInt16 = 0x8000
 
     init(from reader: inout ByteReader) throws(WireError) {

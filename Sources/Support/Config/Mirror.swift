@@ -4,7 +4,7 @@ import Model
 ///
 /// Custom resources are there twice: in the form of the ConfigMap, which every release reads, and themselves, in
 /// comments. Those count as long as the other form says the same: an edit of that form is meant. The ConfigMap's pools
-/// that are active beside them follow in comments too, which earlier releases skip.
+/// that are active beside them follow in comments too.
 package enum Mirror {
     private static let mark = "#| "
     private static let besideMark = "#> "

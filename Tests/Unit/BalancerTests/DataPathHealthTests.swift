@@ -30,7 +30,7 @@ import Wire
 
     /// The node attributes that this node last published to the group.
     private func publishedText(_ rig: Rig) -> String? {
-        rig.node.nodes.memberTable.publishedMetadata?.attributes.gossipText
+        rig.node.nodes.memberTable.publishedMetadata?.attributes.text
     }
 
     // MARK: The owner
@@ -46,7 +46,7 @@ import Wire
         rig.clear()
         rig.pass(.milliseconds(200))
         #expect(
-            publishedText(rig) == "!192.168.1.11/24,current,local" + Rig.attributesSuffix
+            publishedText(rig) == "192.168.1.11/24,!kube-proxy,current,local" + Rig.attributesSuffix
                 && rig.records == [.proxySilent])
         #expect(rig.announcedAddresses == all)
         rig.send(Group.claims(Array(all), by: "pi2", epoch: 2))
@@ -110,7 +110,7 @@ import Wire
         rig.pass(.seconds(1))
         rig.send(.kubeProxy(isHealthy: true))
         rig.pass(.milliseconds(1_900))
-        #expect(publishedText(rig) == "!192.168.1.11/24,current" + Rig.attributesSuffix)
+        #expect(publishedText(rig) == "192.168.1.11/24,!kube-proxy,current" + Rig.attributesSuffix)
         rig.pass(.milliseconds(200))
         #expect(publishedText(rig) == "192.168.1.11/24,kube-proxy,current" + Rig.attributesSuffix)
     }
@@ -161,26 +161,11 @@ import Wire
                 + "check that k3s or kube-proxy runs there")
     }
 
-    /// During a rolling upgrade: a daemon of the first release parses only prefixes and the words below.
-    @Test func daemonsOfTheFirstReleaseTakeOverFromANodeWithoutKubeProxy() {
-        let known = ["named", "preferred", "wireless", "returning"]
-        func read(_ text: String) -> [String] {
-            text.split(separator: ",").map(String.init).filter { known.contains($0) || Prefix($0) != nil }
-        }
-        var presence = NodeAttributes("192.168.1.11/24,fd00::11/64,named,wireless")
-        #expect(read(presence.text).count == 4)
-        presence.kubeProxy = .healthy
-        #expect(read(presence.text) == ["192.168.1.11/24", "fd00::11/64", "named", "wireless"])
-        presence.kubeProxy = .silent
-        #expect(read(presence.gossipText) == ["wireless"], "it has no network: who reads that leaves nothing to it")
-        #expect(NodeAttributes(presence.gossipText) == presence, "and those of this release know its network")
-        var nowhere = NodeAttributes.noNetwork
-        nowhere.kubeProxy = .silent
-        #expect(NodeAttributes(nowhere.gossipText) == nowhere)
-        #expect(presence.text == "192.168.1.11/24,fd00::11/64,named,wireless,!kube-proxy")
-        #expect(NodeAttributes(presence.text) == presence)
-        // A daemon of the first release publishes no kube-proxy state: both releases treat its node as a candidate,
-        // and neither treats pi1 as one.
+    /// The second text is what 0.7 gossips.
+    @Test(arguments: ["192.168.1.11/24,fd00::11/64,named,!kube-proxy", "!192.168.1.11/24,!fd00::11/64,!named"])
+    func aNodeWithoutKubeProxyIsTheLastResort(text: String) {
+        let presence = NodeAttributes(text)
+        #expect(presence.text == "192.168.1.11/24,fd00::11/64,named,!kube-proxy")
         let election = Election(
             nodes: nil, NodeTable(live: ["pi1": presence, "pi2": NodeAttributes("192.168.1.12/24")]))
         let address = IPAddress.v4(IPv4Address(rawValue: 0xC0A8_01F0))

@@ -59,11 +59,11 @@ extension Rig {
         rig.loseServer()
         rig.pass(.seconds(19))
         #expect(
-            rig.publishedAttributes?.gossipText == "192.168.1.11/24,kube-proxy,stale,pods,handover"
+            rig.publishedAttributes?.text == "192.168.1.11/24,kube-proxy,stale,pods,handover"
                 + Rig.attributesSuffix)
         rig.pass(.milliseconds(1_100))
         #expect(
-            rig.publishedAttributes?.gossipText == "!192.168.1.11/24,defect:stale,stale,pods,handover,local"
+            rig.publishedAttributes?.text == "192.168.1.11/24,defect:stale,stale,pods,handover,local"
                 + Rig.attributesSuffix)
         #expect(rig.records.contains(.cannotDeliver) && rig.node.view.isRefused)
         rig.pass(.seconds(3))
@@ -134,7 +134,7 @@ extension Rig {
         #expect(rig.announcedAddresses.isEmpty)
     }
 
-    /// A daemon of 0.4 does not publish `local`, and releases the address.
+    /// Without `local`, the other node releases the address.
     @Test(arguments: [(",local", 0), ("", 1)]) func aNodeServingItsPodKeepsTheAddress(word: String, takenCount: Int) {
         var rig = Rig.owner()
         rig.loseAddresses()
@@ -159,12 +159,14 @@ extension Rig {
         #expect(presence.defect == .other && !presence.canDeliver && presence.prefixes.count == 1)
     }
 
-    @Test func aDefectLooksLikeAnUnhealthyKubeProxyOnlyInTheText() {
-        var presence = NodeAttributes("192.168.1.12/24")
-        presence.defect = .noRoute
-        #expect(presence.text == "192.168.1.12/24,!kube-proxy,defect:route")
-        #expect(presence.gossipText == "!192.168.1.12/24,defect:route")
-        #expect(NodeAttributes(presence.text) == presence && NodeAttributes(presence.gossipText) == presence)
+    /// The last two are what 0.7 writes into its Lease, and what it gossips.
+    @Test(arguments: [
+        "192.168.1.12/24,defect:route", "192.168.1.12/24,!kube-proxy,defect:route", "!192.168.1.12/24,defect:route",
+    ])
+    func aDefectSaysNothingAboutKubeProxy(text: String) {
+        let presence = NodeAttributes(text)
+        #expect(presence.defect == .noRoute && presence.kubeProxy == nil)
+        #expect(presence.text == "192.168.1.12/24,defect:route")
     }
 
     @Test func anotherNodesDefectDoesNotSuggestThatTheClusterHasKubeProxy() {
@@ -176,7 +178,7 @@ extension Rig {
     }
 
     @Test(arguments: [(Rig.healthyAttributes, 0), ("192.168.1.12/24,kube-proxy", 1)])
-    func aReadyEndpointComesBeforeATerminatingOneUnlessADaemonIsOlder(presence: String, count: Int) {
+    func aReadyEndpointComesBeforeATerminatingOneIfAllNodesGossipTheirView(presence: String, count: Int) {
         var rig = Rig.owner(beside: presence, isLocal: true)
         rig.putPods([], terminating: ["pi1", "pi2"])
         rig.pass(.seconds(3))

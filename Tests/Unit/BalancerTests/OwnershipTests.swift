@@ -384,9 +384,9 @@ import Wire
         for _ in 0..<2 { rig.renew("pi3", addresses: "192.168.1.13/24") }
         rig.pass(.seconds(5))
         rig.send(Group.member("pi3", .left, isParticipating: nil))
-        rig.pass(.seconds(4))
+        rig.pass(.seconds(2))
         #expect(!rig.node.nodes.election.isEligible("pi3"))
-        rig.pass(.seconds(3))
+        rig.pass(.seconds(2))
         #expect(rig.node.nodes.table.blocked == ["pi3"])
     }
 

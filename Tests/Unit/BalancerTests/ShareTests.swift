@@ -43,8 +43,8 @@ import Wire
 
     // Swift 6.0.3 crashes on string interpolation inside @Test.
     static let refusals: [(String, String, String)] = [
-        ("kube-proxy", "clients", "lbd on \"pi2\" is too old"),
-        ("kube-proxy,share/later,\(macAddressWord)", "clients", "lbd on \"pi2\" is too old"),
+        ("kube-proxy", "clients", "lbd on \"pi2\" has not offered"),
+        ("kube-proxy,share/later,\(macAddressWord)", "clients", "lbd on \"pi2\" has not offered"),
         ("kube-proxy,share/placement,\(macAddressWord)", "clients", "`placement`"),
         ("kube-proxy,share/ipvs,\(macAddressWord)", "clients", "strictARP"),
         ("kube-proxy,share/wifi,\(macAddressWord)", "clients", "two wired nodes"),

@@ -330,7 +330,6 @@ private struct Group {
         }
         flows[3].isAssured = true
         #expect(Listing(flows).connections == [flows[3], flows[2]])
-        #expect(Group.install(flows, ["new"], isOptional: false).moved.map(\.connection) == [flows[2], flows[3]])
     }
 
     @Test func theOldPathOfAUDPFlowEndsBeforeTheEntriesThatItDependsOn() {

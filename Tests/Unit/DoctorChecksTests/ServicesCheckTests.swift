@@ -66,11 +66,6 @@ import Testing
         #expect(ServicesCheck.findings(nil, .init()).map(\.level) == [.unknown])
     }
 
-    @Test func anOlderDaemonIsUnderstood() throws {
-        let found = try findings([service("web", at: "", #","problem":"why""#), service("up", at: Self.owned)], "")
-        #expect(found.map(\.level) == [.error, .fine] && found[0].what == "a/web is unreachable: why")
-    }
-
     @Test func withoutADaemonTheAPIServerAndARPAreEnough() throws {
         func item(_ name: String, ip: String? = nil, created: String = "1970-01-01T00:00:00Z") throws -> JSONValue {
             let ingress = ip.map { #"{"ip":"\#($0)"}"# } ?? ""

@@ -122,7 +122,7 @@ import Wire
         #expect(rig.connectionCount <= 11)
     }
 
-    @Test func thereIsNoGracePeriodBesideAnOlderDaemon() {
+    @Test func thereIsNoGracePeriodBesideANodeThatWouldNotWait() {
         var rig = Rig()
         rig.waitsForOwners = false
         rig.loseHeartbeats()

@@ -89,7 +89,6 @@ private struct Sender {
         #expect(sender.attemptCount == 15)
     }
 
-    /// lbd 0.6 takes a row of three numbers for a record, if its key is a number too.
     @Test mutating func theCountIsNoRecordOfTheLedger() {
         sender.fail(times: 3)
         #expect(sender.table["sent"]?.count == 3 && Ledger(sender.table, now: 0).records.count == 3)

@@ -37,8 +37,6 @@ import Testing
         ),
         (["enroll", "--reschedule", "--print"], .enroll(Enroll(reschedules: true, prints: true))),
         (["enroll", "--no-reschedule"], .enroll(Enroll(reschedules: false))),
-        (["enroll", "--no", "--re"], .enroll(Enroll(removesWebhook: true, joins: false))),
-        (["enroll", "--d", "--p"], .enroll(Enroll(usesDHCP: true, prints: true))),
         (
             ["enroll", "--pools", "-", "--json", "--dry-run", "--require-all-nodes"],
             .enroll(Enroll(pools: "-", isJSON: true, isDryRun: true, requiresAllNodes: true))

@@ -10,7 +10,7 @@ enum ShareRefusal: Error, Hashable, CustomStringConvertible {
     case placement(on: String)
     case ipvs(on: String)
     case speaker(on: String)
-    case olderRelease(on: String)
+    case noOffer(from: String)
     case tooFewShareNodes
     case claimed(by: MACAddress)
 
@@ -26,7 +26,7 @@ enum ShareRefusal: Error, Hashable, CustomStringConvertible {
             "the kernel of \"\(node)\" would also answer ARP for it: remove `placement` from its lbd.yaml"
         case .ipvs(on: let node): "kube-proxy on \"\(node)\" is in IPVS mode without strictARP: run `lbd doctor` there"
         case .speaker(on: let node): "a MetalLB speaker is running on \"\(node)\""
-        case .olderRelease(on: let node): "lbd on \"\(node)\" is too old for it: upgrade to 0.3 or newer"
+        case .noOffer(from: let node): "lbd on \"\(node)\" has not offered to serve clients: run `lbd doctor` there"
         case .tooFewShareNodes:
             "it needs at least two wired nodes with a healthy kube-proxy and, with externalTrafficPolicy: "
                 + "Local, a ready pod"

@@ -53,7 +53,7 @@ struct Shares {
         for (name, attributes) in neighbours {
             if table.isMetalLBSpeaker(name) { throw .speaker(on: name) }
             // A daemon that serves from its saved state has not seen the annotation.
-            if attributes.shareOffer == nil, !attributes.isReturning { throw .olderRelease(on: name) }
+            if attributes.shareOffer == nil, !attributes.isReturning { throw .noOffer(from: name) }
             if attributes.shareOffer?.problem == .placement { throw .placement(on: name) }
             if attributes.shareOffer?.problem == .ipvs { throw .ipvs(on: name) }
         }

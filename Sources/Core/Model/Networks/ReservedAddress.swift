@@ -66,7 +66,7 @@ package enum ReservedAddress: Hashable, CustomStringConvertible, Sendable {
 package struct LeftoverAddress: Hashable, Sendable {
     /// The address with its prefix length there.
     package var prefix: Prefix
-    /// The interface's name; nil if the node does not publish it, like an older daemon.
+    /// The interface's name; nil if the node does not publish it.
     package var interface: String?
 
     /// The command that removes it.

@@ -13,8 +13,6 @@ public enum Defect: String, CaseIterable, Hashable, Sendable, CustomStringConver
     case noRoute = "route"
     /// None of its own pods accepts connections.
     case noPods = "pods"
-    /// Clients get no replies through it. Only daemons of 0.4 report this.
-    case noReplies = "replies"
     /// A newer daemon has named a reason that this one does not know.
     case other = "other"
 
@@ -30,7 +28,6 @@ public enum Defect: String, CaseIterable, Hashable, Sendable, CustomStringConver
         case .noRules: "kube-proxy's rules are missing"
         case .noRoute: "it cannot reach pods on other nodes"
         case .noPods: "its pods accept no connections"
-        case .noReplies: "clients get no replies through it"
         case .other: "it cannot forward traffic"
         }
     }

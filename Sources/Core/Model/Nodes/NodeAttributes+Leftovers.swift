@@ -5,8 +5,8 @@ extension NodeAttributes {
     /// How many of them are published with their interfaces.
     private static let interfaceLimit = 4
 
-    /// These addresses, ascending. An older daemon does not mark them: there they are the addresses without a network,
-    /// if the node also has one in a network.
+    /// These addresses, ascending. Those beyond the `interfaceLimit` are not marked. They are the addresses without a
+    /// network, if the node also has one in a network.
     package var leftovers: [LeftoverAddress] {
         prefixes.filter {
             leftoverInterfaces[$0] != nil || $0.isSingleHost && prefixes.contains(where: $0.isSameFamilySubnet)

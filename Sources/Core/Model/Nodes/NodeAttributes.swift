@@ -9,7 +9,7 @@ import Wire
 /// - `returning`, in the gossip alone, where this node comes after all others for now
 /// - `shutdown` where its host is shutting down
 /// - `kube-proxy` where the node's kube-proxy is healthy, and `!kube-proxy` where it is not
-/// - `defect:rules` or another `Defect`. The text then also has `!kube-proxy`, which older daemons understand
+/// - `defect:rules` or another `Defect`
 /// - `no-pod-routes` where it has lost the routes to its own pods, or to those of all other nodes
 /// - `local` where it cannot deliver in general, but still can to its own pods
 /// - in the gossip alone: `current` or `stale` for its view of the cluster, `pods` where addresses are to follow the
@@ -79,13 +79,13 @@ package struct NodeAttributes: Hashable, Sendable {
     package var defect: Defect?
     /// Whether it can deliver to its own pods although `canDeliver` is false.
     package var servesOwnPods = false
-    /// nil for a daemon of 0.3 or older, and without a cluster.
+    /// nil in a Lease, and without a cluster.
     package var view: View?
     /// Its settings say that nodes with an endpoint come first.
     package var followsPods = false
     /// Whether it can hand over and receive open connections.
     package var supportsHandover = false
-    /// Whether it waits for a stalled owner, and yields after a partition, as releases after 0.5 do.
+    /// Whether it waits for a stalled owner, and yields after a partition. Only the gossip says so.
     package var waitsForStalledOwner = false
     /// The MAC addresses with which it announces; empty if its addresses are not to wait for a stalled daemon.
     package var macAddresses: [MACAddress] = []
@@ -124,6 +124,7 @@ package struct NodeAttributes: Hashable, Sendable {
         let words = text.split(separator: ",")
         shareOffer = ShareOffer(among: words)
         for var word in words {
+            // 0.7 gossips the mark in front of each address instead.
             if word.first == Self.unhealthyMark {
                 kubeProxy = .silent
                 word.removeFirst()
@@ -162,27 +163,19 @@ package struct NodeAttributes: Hashable, Sendable {
         if defect != nil { kubeProxy = nil }
     }
 
-    /// The annotation.
-    package var text: String { encodedText(prefixMark: "") }
-
-    /// The text for the gossip. Unless it `canDeliver`, each address and `named` have a `!` in front. Daemons of the
-    /// first release skip such words: to them the node has no network, and they announce in its place.
-    package var gossipText: String {
-        encodedText(prefixMark: !canDeliver && !hasNoNetwork ? String(Self.unhealthyMark) : "")
-    }
-
-    private func encodedText(prefixMark mark: String) -> String {
+    /// The text in the annotation and in the gossip.
+    package var text: String {
         let words = [
-            (hasNamedInterface, mark + Self.namedWord), (hasUnnumberedInterface, Self.unnumberedWord),
+            (hasNamedInterface, Self.namedWord), (hasUnnumberedInterface, Self.unnumberedWord),
             (isPreferred, Self.preferredWord), (isWireless, Self.wirelessWord), (isReturning, Self.returningWord),
             (isShuttingDown, Self.shutdownWord), (kubeProxy == .healthy && canDeliver, Self.proxyWord),
-            (!canDeliver && mark.isEmpty, String(Self.unhealthyMark) + Self.proxyWord),
+            (kubeProxy == .silent, String(Self.unhealthyMark) + Self.proxyWord),
             (defect != nil, Self.defectMark + (defect?.rawValue ?? "")), (view != nil, view?.rawValue ?? ""),
             (followsPods, Self.podsWord), (supportsHandover, Self.handoverWord), (servesOwnPods, Self.localWord),
             (waitsForStalledOwner, Self.graceWord), (lacksGateway, Self.noGatewayWord),
             (hasLostPodRoutes, Self.noPodRoutesWord),
         ]
-        let networks = prefixes.map { mark + $0.description }
+        let networks = prefixes.map(\.description)
         let chosen = chosenInterfaces.sorted().map { String(Self.interfaceMark) + $0 }
         let unreachable = unreachableNodes.sorted().map { String(Self.unreachableMark) + $0 }
         let parts: [[String]] = [
@@ -203,7 +196,7 @@ package struct NodeAttributes: Hashable, Sendable {
         attributes.prefixes = []
         for prefix in important where prefixes.contains(prefix) && !attributes.prefixes.contains(prefix) {
             attributes.prefixes.append(prefix)
-            if attributes.gossipText.utf8.count > length { attributes.prefixes.removeLast() }
+            if attributes.text.utf8.count > length { attributes.prefixes.removeLast() }
         }
         attributes.prefixes.sort()
         return attributes

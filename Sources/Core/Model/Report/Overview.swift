@@ -16,7 +16,7 @@ public struct Overview: Hashable, Sendable {
         public var names: [String]?
         /// What a browser can open there; nil if it speaks no HTTP.
         public var links: [Link]?
-        /// Why clients cannot reach it; nil if they can, or from an older daemon.
+        /// Why clients cannot reach it; nil if they can.
         public var outage: Outage?
 
         /// A value with these fields.
@@ -185,8 +185,7 @@ public struct Overview: Hashable, Sendable {
         public var free: Int
         /// Its addresses that other hosts use, as far as this node found out while it led; ascending.
         public var conflicts: [Conflict] = []
-        /// Its addresses that no Service gets, such as the gateway's; ascending. Nil if there are none, or from an
-        /// older daemon.
+        /// Its addresses that no Service gets, such as the gateway's; ascending. Nil if there are none.
         public var reserved: [Reserved]?
 
         /// A value with these fields.

@@ -198,8 +198,8 @@ struct Responder {
     private mutating func handleRecords(_ records: [ResourceRecord], on channel: Channel, at now: Instant)
         -> [Directive]
     {
-        // lbd's goodbyes include the NSEC record, and mean that the address is gone. Avahi, which publishes for lbd
-        // 0.3, has none, and says goodbye at each restart too: such a record is announced again (section 6.6).
+        // lbd's goodbyes include the NSEC record, and mean that the address is gone. After another responder's
+        // goodbye, the record is announced again (section 6.6).
         let withdrawn = Set(records.filter { $0.type == .nsec && $0.ttlSeconds == 0 }.map(\.name))
         var (heard, rescued): ([Directive], Set<String>) = ([], [])
         for record in records {

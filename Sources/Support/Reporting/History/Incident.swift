@@ -58,7 +58,7 @@ package struct Incident: Codable, Hashable, Sendable {
     package var command: String?
     /// What lbd's parts report about it.
     package var details: [String] = []
-    /// Whether it deserves a notification; nil from 0.6.
+    /// Whether it deserves a notification. A stored file may lack it.
     package var notable: Bool?
     /// Not stored.
     package var alarm = Alarm()
@@ -68,7 +68,7 @@ package struct Incident: Codable, Hashable, Sendable {
         (self.id, self.kind, self.title, self.start) = (id, kind, title, start)
     }
 
-    /// Whether it deserves a notification. In 0.6 each did that was not over within `notableSeconds`.
+    /// Whether it deserves a notification. Without `notable`, each does that was not over within `notableSeconds`.
     package var isNotable: Bool {
         notable ?? (kind != Self.starting && end.map { $0 - start >= Self.notableSeconds } ?? true)
     }

@@ -41,7 +41,7 @@ extension NodeStatus {
         package var onlyDNS = false
         /// Whether it is the only control plane.
         package var onlyControlPlane = false
-        /// What would help, in whole sentences; nil if nothing depends on the node, or from an older daemon.
+        /// What would help, in whole sentences; nil if nothing depends on the node.
         package var advice: String?
 
         /// A node on which nothing depends.

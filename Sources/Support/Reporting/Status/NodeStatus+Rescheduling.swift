@@ -19,7 +19,7 @@ extension NodeStatus {
         package var pod: String?
         /// Why lbd does not go on.
         var reason: String?
-        /// The Services that select the pod, as `NAMESPACE/NAME`; nil from an older daemon.
+        /// The Services that select the pod, as `NAMESPACE/NAME`.
         package var services: [String]?
         /// True if the pod keeps data in a folder of the node.
         package var hasLocalData: Bool?

@@ -38,10 +38,9 @@ package struct NodeStatus: Codable, Hashable {
         var undecryptable: UInt64
         /// Packets received that were malformed.
         var malformed: UInt64
-        /// The hosts outside this cluster whose gossip cannot be read; nil from an older daemon.
+        /// The hosts outside this cluster whose gossip cannot be read.
         package var strangers: [String]?
-        /// The members that get heartbeats by unicast, as this node's multicast does not reach them; nil from an older
-        /// daemon.
+        /// The members that get heartbeats by unicast, as this node's multicast does not reach them.
         package var unreached: [String]?
 
         /// A status with the figures of `counters`.
@@ -97,18 +96,17 @@ package struct NodeStatus: Codable, Hashable {
     package var leader: String?
     /// What is wrong and what to do about it, the worst first.
     package var problems: [String]
-    /// The incidents that are not over, those of nodes first; nil if there are none, or from an older daemon.
+    /// The incidents that are not over, those of nodes first; nil if there are none.
     package var incidents: [Incident]?
-    /// By name; nil from an older daemon. Of many Services it has those that are not up first.
+    /// By name. Of many Services it has those that are not up first.
     package var apps: [App]?
     /// How many Services are down and have no room in `apps`; nil for none.
     package var moreAppsDown: Int?
-    /// Ascending by name; nil from an older daemon.
+    /// Ascending by name.
     package var nodes: [NodeHealth]?
-    /// What is worth knowing, and does no harm; nil if there is nothing, or from an older daemon.
+    /// What is worth knowing, and does no harm; nil if there is nothing.
     package var notes: [String]?
-    /// Where clients have lately got no replies through this node, which may be intended; nil if nowhere, or from an
-    /// older daemon.
+    /// Where clients have lately got no replies through this node, which may be intended; nil if nowhere.
     package var trafficWarnings: [String]?
     /// For the account alone: the Services, as `NAMESPACE/NAME`, that the `trafficWarnings` are about.
     package var unansweredServices: Set<String> = []
@@ -122,31 +120,31 @@ package struct NodeStatus: Codable, Hashable {
     var placement: Placement?
     /// False if the settings say that there is no cluster; nil if there is one.
     package var cluster: Bool?
-    /// The addresses of `hostAddresses` in lbd.yaml, ascending; nil if there are none, or from an older daemon.
+    /// The addresses of `hostAddresses` in lbd.yaml, ascending; nil if there are none.
     package var hostAddresses: [Overview.HostAddress]?
     /// Ascending by namespace and name.
     package var services: [Overview.Service]
-    /// Whether `services` and `others` are complete and up to date; nil from an older daemon.
+    /// Whether `services` and `others` are complete and up to date.
     package var servicesCurrent: Bool?
-    /// The Services that lbd leaves to others; nil if there are none, or from an older daemon.
+    /// The Services that lbd leaves to others; nil if there are none.
     package var others: [Overview.Other]?
-    /// The Services with endpoints on failed nodes, ascending; nil if there are none, or from an older daemon.
+    /// The Services with endpoints on failed nodes, ascending; nil if there are none.
     package var bypasses: [Bypass]?
-    /// Why this node cannot bypass failed nodes; nil if it can, if that is switched off, or from an older daemon.
+    /// Why this node cannot bypass failed nodes; nil if it can, if that is switched off.
     package var bypassProblem: String?
-    /// Whether the daemon has notifications switched on; nil from an older daemon.
+    /// Whether the daemon has notifications switched on.
     package var notifies: Bool?
-    /// The one of the `problems` that says why it cannot send them; nil if there is none, or from an older daemon.
+    /// The one of the `problems` that says why it cannot send them; nil if there is none.
     package var notificationProblem: String?
-    /// The port forwards of all Services, ascending; nil if there are none, or from an older daemon.
+    /// The port forwards of all Services, ascending; nil if there are none.
     package var forwards: [Forward]?
-    /// Those that are down first, then ascending; nil if there are none, or from an older daemon.
+    /// Those that are down first, then ascending; nil if there are none.
     package var routes: [Route]?
-    /// The kinds of routes that RBAC does not let lbd read; nil if there are none, or from an older daemon.
+    /// The kinds of routes that RBAC does not let lbd read; nil if there are none.
     package var forbiddenRoutes: [String]?
-    /// One for each node that is up, ascending; nil without a current view of the cluster, or from an older daemon.
+    /// One for each node that is up, ascending; nil without a current view of the cluster.
     package var risks: [Risk]?
-    /// The unreachable or tainted nodes, each before its pods; nil if there are none, or from an older daemon.
+    /// The unreachable or tainted nodes, each before its pods; nil if there are none.
     package var rescheduling: [Rescheduling]?
     /// In the order of the configuration.
     package var pools: [Overview.Pool]
@@ -158,7 +156,7 @@ package struct NodeStatus: Codable, Hashable {
     package var gossipTraffic: GossipTraffic?
     /// In the order of the configuration.
     package var peers: [Peer]
-    /// The URL of the node's page; nil if it has none, or from an older daemon.
+    /// The URL of the node's page; nil if it has none.
     var page: String?
 
     /// Whether the daemon says that its view of the cluster is incomplete or out of date.

@@ -38,10 +38,9 @@ enum ServicesCheck {
         }
         for service in status.services {
             let key = title(service.namespace, service.name)
-            let outage = status.servicesCurrent == nil ? outage(ofOlderDaemon: service) : service.outage
-            if let finding = outage.map({ finding(key, $0, seen) }) ?? silentOwner(key, service, seen) {
+            if let finding = service.outage.map({ finding(key, $0, seen) }) ?? silentOwner(key, service, seen) {
                 let object: String = "Service \(service.namespace)/\(service.name)"
-                findings.append(causes.trace(finding, object: object, failed: outage?.nodes))
+                findings.append(causes.trace(finding, object: object, failed: service.outage?.nodes))
                 continue
             }
             if isAnnounced(service) { announced += 1 }
@@ -50,13 +49,10 @@ enum ServicesCheck {
         }
         for other in status.others ?? [] {
             let key = title(other.namespace, other.name)
-            let isUnserved = status.servicesCurrent == nil && other.addresses.isEmpty
             let object: String = "Service \(other.namespace)/\(other.name)"
             findings.append(
                 other.outage.map { causes.trace(finding(key, $0, seen), object: object) }
-                    ?? (isUnserved
-                        ? hint(key, other.reason, describe(other.namespace, other.name))
-                        : .fine(.services, "\(key) is left to another load balancer: \(other.reason)")))
+                    ?? .fine(.services, "\(key) is left to another load balancer: \(other.reason)"))
         }
         guard status.servicesCurrent != false else {
             let stale = Finding.unknown(
@@ -131,14 +127,6 @@ enum ServicesCheck {
         return down(
             key, "its owner, node \"\(owner)\", does not answer ARP or NDP for \(address.address)",
             "Run lbd doctor on that node, and check whether a switch or access point filters ARP or multicast.")
-    }
-
-    /// A daemon that has not been restarted since an upgrade from 0.3 reports only `problem`.
-    private static func outage(ofOlderDaemon service: Overview.Service) -> Overview.Outage? {
-        guard let problem = service.problem, !isAnnounced(service) else { return nil }
-        return Overview.Outage(
-            service.addresses.isEmpty ? .noAddress : .notAnnounced, cause: problem,
-            advice: "Restart the daemon, whose new version gives advice:", command: "sudo systemctl restart lbd")
     }
 
     private static func isAnnounced(_ service: Overview.Service) -> Bool {

@@ -39,7 +39,7 @@ private func checkMetadata(_ bytes: [UInt8]) {
     let written = metadata.bytes
     precondition(written.count <= 512, "metadata that are too long")
     // Addresses may be encoded longer than they came, also due to an unresponsive kube-proxy; then some are dropped.
-    let isWhole = metadata.attributes.gossipText.utf8.count <= bytes.count - 17
+    let isWhole = metadata.attributes.text.utf8.count <= bytes.count - 17
     precondition(
         !isWhole || GossipMetadata(written) == metadata, "metadata are written otherwise than they were read")
 }
