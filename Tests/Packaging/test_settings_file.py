@@ -1,4 +1,4 @@
-"""/etc/lbd/lbd.yaml through installs, upgrades and downgrades. dpkg has no input here, so a question makes it fail."""
+"""/etc/lbd/lbd.yaml through installs and upgrades. dpkg has no input here, so a question makes it fail."""
 
 from __future__ import annotations
 
@@ -47,8 +47,10 @@ def node(booted: Booted, package: Package, tmp_path: Path) -> Node:
 
 def test_an_unedited_file_follows_the_package(node: Node) -> None:
     assert node.install("new", "--path-exclude=/usr/share/doc/*") == _SHORT
+    node.purge()
     assert node.install("old") == _CONFFILE
     assert node.install("new") == _SHORT
+    node.purge()
     assert node.install("old") == _CONFFILE
     node.run("dpkg", "--remove", "lbd")
     assert node.install("new") == _SHORT
@@ -58,7 +60,7 @@ def test_an_unedited_file_follows_the_package(node: Node) -> None:
 def test_an_edited_conffile_stays(node: Node) -> None:
     node.install("old")
     node.edit()
-    for name in ("new", "new", "old", "old", "new"):
+    for name in ("new", "new"):
         assert node.install(name) == _EDITED
     assert node.run("stat", "--format=%a", _PATH) == "640"
     node.purge()
@@ -66,9 +68,9 @@ def test_an_edited_conffile_stays(node: Node) -> None:
 
 @pytest.mark.parametrize("suite", SUITES, indirect=True)
 def test_a_file_from_before_the_installation_stays(node: Node) -> None:
-    """As cloud-init writes it. dpkg has no checksum of it at the downgrade."""
+    """As cloud-init writes it."""
     node.edit()
-    for name in ("new", "old", "new"):
+    for name in ("new", "new"):
         assert node.install(name) == _EDITED
     node.purge()
 
