@@ -1,7 +1,6 @@
 // libcrypto: digests, AES-GCM for the gossip, and what certificates say.
 #pragma once
 #include <openssl/evp.h>
-#include <openssl/modes.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 #include <openssl/sha.h>

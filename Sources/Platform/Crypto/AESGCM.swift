@@ -25,18 +25,13 @@ public final class AESGCM: Sendable {
         _ bytes: inout [UInt8], from start: Int = 0, nonce: ArraySlice<UInt8>, additionalData: [UInt8] = []
     ) throws(CryptoError) {
         try context.withLock { context throws(CryptoError) in
-            try context.start(key: key, nonce: nonce, additionalData: additionalData)
-            guard start >= 0, start <= bytes.count else { throw .failed }
-            let status = bytes.withUnsafeMutableBufferPointer { [mode = context.mode] buffer in
-                let first = buffer.baseAddress?.advanced(by: start)
-                return CRYPTO_gcm128_encrypt(mode, first, first, buffer.count - start)
-            }
-            try context.check(status)
+            try context.start(key: key, nonce: nonce, additionalData: additionalData, encrypts: true)
+            try context.update(&bytes, from: start)
             var tag: (UInt64, UInt64) = (0, 0)
-            withUnsafeMutableBytes(of: &tag) { [mode = context.mode] tag in
-                CRYPTO_gcm128_tag(mode, tag.baseAddress, tag.count)
-                bytes += UnsafeRawBufferPointer(tag)
-            }
+            guard context.finish(),
+                EVP_CIPHER_CTX_ctrl(context.pointer, EVP_CTRL_AEAD_GET_TAG, CInt(Self.tagLength), &tag) == 1
+            else { throw .failed }
+            withUnsafeBytes(of: tag) { bytes += $0 }
         }
     }
 
@@ -47,71 +42,77 @@ public final class AESGCM: Sendable {
         into plaintext: inout [UInt8]
     ) throws(CryptoError) {
         try context.withLock { context throws(CryptoError) in
-            try context.start(key: key, nonce: nonce, additionalData: additionalData)
-            let (count, mode) = (sealed.count - Self.tagLength, context.mode)
+            try context.start(key: key, nonce: nonce, additionalData: additionalData, encrypts: false)
+            let count = sealed.count - Self.tagLength
             guard count >= 0 else { throw .notAuthentic }
             plaintext.removeAll(keepingCapacity: true)
-            sealed.withUnsafeBytes { plaintext += UnsafeRawBufferPointer(rebasing: $0[..<count]) }
-            let status = plaintext.withUnsafeMutableBufferPointer {
-                CRYPTO_gcm128_decrypt(mode, $0.baseAddress, $0.baseAddress, count)
+            var tag = sealed.withUnsafeBytes { bytes in
+                plaintext += UnsafeRawBufferPointer(rebasing: bytes[..<count])
+                return bytes.loadUnaligned(fromByteOffset: count, as: (UInt64, UInt64).self)
             }
-            try context.check(status)
-            // It compares in constant time.
-            let difference = sealed.withUnsafeBufferPointer {
-                CRYPTO_gcm128_finish(mode, $0.baseAddress?.advanced(by: count), Self.tagLength)
+            try context.update(&plaintext, from: 0)
+            guard EVP_CIPHER_CTX_ctrl(context.pointer, EVP_CTRL_AEAD_SET_TAG, CInt(Self.tagLength), &tag) == 1 else {
+                throw .failed
             }
-            guard difference == 0 else { throw .notAuthentic }
+            guard context.finish() else { throw .notAuthentic }
         }
     }
 
     /// libcrypto's state. It is kept from the first use on: to make it takes longer than to encrypt a datagram.
-    ///
-    /// EVP's AES-GCM calls the same functions of `<openssl/modes.h>`, but passes each nonce and tag as a named
-    /// parameter. For a heartbeat, that takes longer than the encryption.
     private struct Context: ~Copyable {
-        /// What the mode passes to the function that encrypts a block, which cannot return an error.
-        private struct BlockCipher {
-            var context: OpaquePointer?
-            var hasFailed = false
-        }
-
-        private(set) var mode: OpaquePointer?
-        private let cipher = UnsafeMutablePointer<BlockCipher>.allocate(capacity: 1)
-
-        init() { cipher.initialize(to: BlockCipher()) }
+        private(set) var pointer: OpaquePointer?
 
         deinit {
-            CRYPTO_gcm128_release(mode)
-            EVP_CIPHER_CTX_free(cipher.pointee.context)
-            cipher.deallocate()
+            EVP_CIPHER_CTX_free(pointer)
         }
 
         private mutating func prepare(key: [UInt8]) throws(CryptoError) {
             guard keyLengths.contains(key.count) else { throw .invalidKeyLength(key.count) }
-            let algorithm = EVP_CIPHER_fetch(nil, "AES-\(8 * key.count)-ECB", nil)
-            defer { EVP_CIPHER_free(algorithm) }
-            guard let algorithm, let context = cipher.pointee.context ?? EVP_CIPHER_CTX_new() else { throw .failed }
-            cipher.pointee.context = context
-            guard EVP_EncryptInit_ex(context, algorithm, nil, key, nil) == 1 else { throw .failed }
-            mode = CRYPTO_gcm128_new(cipher) { input, output, cipher in
-                guard let cipher = UnsafeMutablePointer(mutating: cipher?.assumingMemoryBound(to: BlockCipher.self))
-                else { return }
-                if EVP_Cipher(cipher.pointee.context, output, input, 16) <= 0 { cipher.pointee.hasFailed = true }
+            let cipher = EVP_CIPHER_fetch(nil, "AES-\(8 * key.count)-GCM", nil)
+            defer { EVP_CIPHER_free(cipher) }
+            guard let cipher, let fresh = EVP_CIPHER_CTX_new() else { throw .failed }
+            guard EVP_CipherInit_ex(fresh, cipher, nil, key, nil, 1) == 1 else {
+                EVP_CIPHER_CTX_free(fresh)
+                throw .failed
             }
-            guard mode != nil else { throw .failed }
+            pointer = fresh
         }
 
         /// Begins a message, whatever has become of the last one.
-        mutating func start(key: [UInt8], nonce: ArraySlice<UInt8>, additionalData: [UInt8]) throws(CryptoError) {
-            if mode == nil { try prepare(key: key) }
+        mutating func start(
+            key: [UInt8], nonce: ArraySlice<UInt8>, additionalData: [UInt8], encrypts: Bool
+        ) throws(CryptoError) {
+            if pointer == nil { try prepare(key: key) }
             guard nonce.count == nonceLength else { throw .invalidNonceLength(nonce.count) }
-            nonce.withUnsafeBufferPointer { [mode] in CRYPTO_gcm128_setiv(mode, $0.baseAddress, $0.count) }
-            if !additionalData.isEmpty { try check(CRYPTO_gcm128_aad(mode, additionalData, additionalData.count)) }
+            let isStarted = nonce.withUnsafeBufferPointer { [pointer] in
+                EVP_CipherInit_ex(pointer, nil, nil, nil, $0.baseAddress, encrypts ? 1 : 0)
+            }
+            guard isStarted == 1 else { throw .failed }
+            guard !additionalData.isEmpty else { return }
+            var written: CInt = 0
+            guard let count = CInt(exactly: additionalData.count),
+                EVP_CipherUpdate(pointer, nil, &written, additionalData, count) == 1
+            else { throw .failed }
         }
 
-        /// Throws if a call of the mode has returned an error as its `status`, or any block could not be encrypted.
-        func check(_ status: CInt) throws(CryptoError) {
-            guard status == 0, !cipher.pointee.hasFailed else { throw .failed }
+        /// Encrypts or decrypts in place.
+        func update(_ bytes: inout [UInt8], from start: Int) throws(CryptoError) {
+            guard start >= 0, let count = CInt(exactly: bytes.count - start), count >= 0 else { throw .failed }
+            guard count > 0 else { return }
+            var written: CInt = 0
+            let isDone = bytes.withUnsafeMutableBufferPointer { [pointer] buffer in
+                let first = buffer.baseAddress?.advanced(by: start)
+                return EVP_CipherUpdate(pointer, first, &written, first, count)
+            }
+            guard isDone == 1, written == count else { throw .failed }
+        }
+
+        /// Makes the tag, or compares it with the one that was set. Returns whether that succeeded.
+        func finish() -> Bool {
+            // GCM holds nothing back, so nothing is written.
+            var rest: UInt8 = 0
+            var written: CInt = 0
+            return EVP_CipherFinal_ex(pointer, &rest, &written) == 1
         }
     }
 }
