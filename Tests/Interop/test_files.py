@@ -293,3 +293,21 @@ def test_a_token_file_that_changes_is_read_again(cluster: Cluster) -> None:
     _allocated(cluster, namespace, "third")
     cluster.wait_settled()
     assert all(node.is_running for node in cluster.nodes.values())
+
+
+def test_the_encoding_of_a_secret_is_named_as_a_cause(cluster: Cluster, tmp_path: Path) -> None:
+    """PowerShell has saved one node's file."""
+    odd, *others = cluster.nodes.values()
+    files = {node: tmp_path / node.name for node in cluster.nodes.values()}
+    for node, file in files.items():
+        file.write_text("the same text on all three nodes\n", encoding="utf-16" if node is odd else "utf-8")
+        node.write_settings(gossip={"secretFile": str(file)})
+    cluster.stop_all()
+    for node in files:
+        node.start()
+    advice = f"copy {files[odd]} to all nodes, since the same text in another encoding is a different secret"
+    eventually("the problem", lambda: advice in str(odd.status()["problems"]))
+
+    files[odd].write_bytes(files[others[0]].read_bytes())
+    assert odd.restart() == 0
+    eventually("one group", lambda: list(odd.group().values()) == ["alive"] * 2)

@@ -129,10 +129,9 @@ final class Gossip {
     func loadSecretFromFile() {
         guard settings.isEncrypted, let path = settings.secretFile else { return }
         do throws(Errno) {
-            guard let file = SecretFile(try File.read(path, limit: SecretRotation.maximumLength)) else {
+            guard secrets.set(fromFile: try File.read(path, limit: SecretRotation.maximumLength), at: loop.now) else {
                 return report.problem(.gossipSecret, "\(path) is empty: write the gossip secret into it")
             }
-            secrets.set(fromFile: file, at: loop.now)
             report.problem(.gossipSecret, nil)
             runPeriodicTasks()
         } catch { report.problem(.gossipSecret, "\(error): keeping the previous gossip secret") }
@@ -419,7 +418,13 @@ final class Gossip {
                 "\(unreadableGossipMessage(for: host)); that host is not a node of this cluster, so this is harmless",
                 .gossipUnreadable)
         }
-        report.problem(.gossipUnreadable, unreadable.member.map(unreadableGossipMessage))
+        report.problem(.gossipUnreadable, unreadable.member.map { unreadableGossipMessage(for: $0) + secretAdvice })
+    }
+
+    /// Two files can show the same text and yet differ, if editors have saved them in different encodings.
+    private var secretAdvice: String {
+        guard settings.isEncrypted, let path = settings.secretFile else { return "" }
+        return "; copy \(path) to all nodes, since the same text in another encoding is a different secret"
     }
 
     private func unreadableGossipMessage(for host: IPAddress) -> String {

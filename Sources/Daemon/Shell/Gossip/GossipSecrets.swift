@@ -5,8 +5,6 @@ struct GossipSecrets {
     /// The secret of `secretFile`; nil if none is set or it cannot be read.
     private(set) var fileSecret: [UInt8]?
     var rotation: SecretRotation
-    /// The file's secret in other encodings: nodes with such a file send with these.
-    private var otherForms: [[UInt8]] = []
     /// The cluster's secret, where this node has another one from a file. Nodes without the file use it.
     private var clusterSecrets: [[UInt8]]
     private let takesClusterSecret: Bool
@@ -22,7 +20,7 @@ struct GossipSecrets {
     var current: [UInt8]? { rotation.current }
 
     /// The other secrets that are accepted.
-    var accepted: [[UInt8]] { rotation.others + otherForms }
+    var accepted: [[UInt8]] { rotation.others }
 
     /// The secrets of the nodes that lack this node's file.
     var ofOtherNodes: [[UInt8]] { clusterSecrets.filter { $0 != current } }
@@ -30,9 +28,13 @@ struct GossipSecrets {
     /// The secrets to keep over a boot. One from a file is not among them: the file is there after a boot as well.
     var kept: [[UInt8]] { takesClusterSecret ? rotation.kept : clusterSecrets }
 
-    mutating func set(fromFile file: SecretFile, at now: Instant) {
-        (fileSecret, otherForms) = (file.secret, file.otherForms)
-        rotation.beginRotation(to: file.secret, at: now)
+    /// Takes the `bytes` of the file as the secret, without line breaks at their end. Returns false if none are left.
+    mutating func set(fromFile bytes: [UInt8], at now: Instant) -> Bool {
+        guard let last = bytes.lastIndex(where: { !"\r\n".utf8.contains($0) }) else { return false }
+        let secret = Array(bytes[...last])
+        fileSecret = secret
+        rotation.beginRotation(to: secret, at: now)
+        return true
     }
 
     mutating func set(fromCluster secret: [UInt8], at now: Instant) {
