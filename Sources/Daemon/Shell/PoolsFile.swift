@@ -61,7 +61,7 @@ package final class PoolsFile {
     func reloadOrRestoreMirror(force again: Bool) {
         let bytes: [UInt8]
         do {
-            bytes = try File.read(path, limit: YAML.maximumLength + 1)
+            bytes = try TextFile.read(path, limit: YAML.maximumLength + 1)
         } catch {
             let wasThere = contents != nil
             contents = nil

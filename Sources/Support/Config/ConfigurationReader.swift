@@ -17,7 +17,7 @@ extension Configuration {
         let file = path ?? defaultPath
         let bytes: [UInt8]
         do {
-            bytes = try File.read(file, limit: YAML.maximumLength + 1)
+            bytes = try TextFile.read(file, limit: YAML.maximumLength + 1)
         } catch {
             guard path == nil, error.code == ENOENT else {
                 throw ConfigurationError(file: file, message: "\(error)")

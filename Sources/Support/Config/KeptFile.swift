@@ -45,7 +45,7 @@ struct KeptFile {
     /// Only a file that `isNamed` by the user may be a pipe: one in a folder may have no writer.
     init(_ path: String, isNamed: Bool) throws(Unreadable) {
         do {
-            text = YAML.legible(try File.read(path, limit: Self.searchLimitBytes, acceptsPipes: isNamed))
+            text = YAML.legible(try TextFile.read(path, limit: Self.searchLimitBytes, acceptsPipes: isNamed))
         } catch {
             throw Unreadable(ConfigurationError(file: path, message: "\(error)"), path: path)
         }

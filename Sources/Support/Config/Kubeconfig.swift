@@ -18,7 +18,7 @@ package struct Kubeconfig {
     package static func load(_ path: String) throws(ConfigurationError) -> Credentials {
         let bytes: [UInt8]
         do {
-            bytes = try File.read(path, limit: YAML.maximumLength + 1)
+            bytes = try TextFile.read(path, limit: YAML.maximumLength + 1)
         } catch {
             throw ConfigurationError(file: path, message: "\(error)")
         }
@@ -127,22 +127,13 @@ package struct Kubeconfig {
     private mutating func pem(_ key: String, in section: Section) -> Credentials.PEM? {
         if let node = section["\(key)-data"], let text = node.text("\(key)-data", &diagnostics) {
             let packed = text.filter { !$0.isWhitespace }
-            guard let bytes = Data(base64Encoded: packed).map({ [UInt8]($0) }),
-                let pem = ByteOrderMark.decode(bytes) ?? String(validating: bytes, as: UTF8.self)
-            else {
+            guard let pem = Data(base64Encoded: packed).flatMap({ String(validating: $0, as: UTF8.self) }) else {
                 diagnostics.error("\(key)-data must be PEM text in base64", at: node.location)
                 return nil
             }
             return .text(pem)
         }
-        return section.text(key, &diagnostics).map { file(absolute($0)) }
-    }
-
-    /// The PEM in the file at `path`. libcurl reads the file at each connection, but does not know byte order marks: a
-    /// file with such a mark is read once, here.
-    private func file(_ path: String) -> Credentials.PEM {
-        let text = (try? File.read(path, limit: YAML.maximumLength)).flatMap { ByteOrderMark.decode($0) }
-        return text.map { .text($0) } ?? .file(path)
+        return section.text(key, &diagnostics).map { .file(absolute($0)) }
     }
 
     private func absolute(_ path: String) -> String {

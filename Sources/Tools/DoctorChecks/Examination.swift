@@ -154,7 +154,7 @@ package final class Examination {
 
     /// The `diagnosis` from `run`, with all else that a maintainer needs. `path` is that of the settings.
     package func report(_ diagnosis: Diagnosis, settingsAt path: String) -> String {
-        let read: (String) -> [UInt8]? = { try? File.read($0, limit: YAML.maximumLength) }
+        let read: (String) -> [UInt8]? = { try? TextFile.read($0, limit: YAML.maximumLength) }
         let links: [String] = configuration.interfaces.links(for: interfaces ?? []).filter(\.isUsable)
             .map(\.interface.name)
         return BugReport(
@@ -239,7 +239,7 @@ package final class Examination {
         let path = configuration.pools
         let bytes: [UInt8]
         do throws(Errno) {
-            bytes = try File.read(path, limit: YAML.maximumLength + 1)
+            bytes = try TextFile.read(path, limit: YAML.maximumLength + 1)
         } catch {
             guard error.code != ENOENT else {
                 return .missing(path: path, configMap: configuration.kubernetes.configMapName)

@@ -59,7 +59,7 @@ enum JoinService {
     }
 
     private static func read(_ path: String) throws(JoiningError) -> [UInt8]? {
-        do throws(Errno) { return try File.read(path, limit: YAML.maximumLength + 1) } catch {
+        do throws(Errno) { return try TextFile.read(path, limit: YAML.maximumLength + 1) } catch {
             guard error.code == ENOENT else { throw .file("\(error)") }
             return nil
         }

@@ -12,17 +12,21 @@ import Testing
         /// As PowerShell writes it.
         case utf16
         case utf16BigEndian
-        case utf32
-        case utf32BigEndian
         case windowsLineEnds
         case macLineEnds
         /// As web pages have them.
         case noBreakSpaces
         case betweenDocumentMarkers
 
-        static let encodings: [Form] = [.markedUTF8, .utf16, .utf16BigEndian, .utf32, .utf32BigEndian]
+        /// What lbd reads from a file with `text` in this form.
+        func save(_ text: String) throws -> [UInt8] {
+            let file = FileManager.default.temporaryDirectory.appendingPathComponent("lbd-\(UUID().uuidString)")
+            defer { try? FileManager.default.removeItem(at: file) }
+            try Data(encode(text)).write(to: file)
+            return try TextFile.read(file.path, limit: 1 << 20)
+        }
 
-        func save(_ text: String) -> [UInt8] {
+        private func encode(_ text: String) -> [UInt8] {
             switch self {
             case .markedUTF8:
                 return Array("\u{FEFF}\(text)".utf8)
@@ -32,10 +36,6 @@ import Testing
             case .utf16BigEndian:
                 let units: [UInt16] = Array("\u{FEFF}\(text)".utf16)
                 return units.flatMap { Self.bytes($0.bigEndian) }
-            case .utf32:
-                return "\u{FEFF}\(text)".unicodeScalars.flatMap { Self.bytes($0.value.littleEndian) }
-            case .utf32BigEndian:
-                return "\u{FEFF}\(text)".unicodeScalars.flatMap { Self.bytes($0.value.bigEndian) }
             case .windowsLineEnds: return Array(Self.replace("\n", by: "\r\n", in: text).utf8)
             case .macLineEnds: return Array(Self.replace("\n", by: "\r", in: text).utf8)
             case .noBreakSpaces: return Array(Self.replace(" ", by: "\u{A0}", in: text).utf8)
@@ -66,25 +66,6 @@ import Testing
     @Test(arguments: Form.allCases) func aKubeconfigSaysTheSame(as form: Form) throws {
         let saved = try Kubeconfig.read(form.save(DamagedTextTests.kubeconfig), file: "/etc/lbd/kubeconfig")
         #expect(try KubeconfigTests.read(DamagedTextTests.kubeconfig) == saved)
-    }
-
-    /// The encodings alone: PEM is not YAML.
-    @Test(arguments: Form.encodings) func certificatesSayTheSame(as form: Form) throws {
-        let path = FileManager.default.temporaryDirectory.appendingPathComponent("lbd-\(UUID().uuidString).pem")
-        defer { try? FileManager.default.removeItem(at: path) }
-        let bytes = form.save("---CA---\n")
-        try Data(bytes).write(to: path)
-        let packed = "certificate-authority-data: LS0tQ0EtLS0K"
-        let parts: [String] = KubeconfigTests.kubeconfig(user: "{}").components(separatedBy: packed)
-        let inFile = parts.joined(separator: "certificate-authority: \(path.path)")
-        let inText = parts.joined(separator: "certificate-authority-data: \(Data(bytes).base64EncodedString())")
-        for kubeconfig in [inFile, inText] {
-            guard case .text(let pem) = try KubeconfigTests.read(kubeconfig).certificateAuthority else {
-                Issue.record("no text")
-                continue
-            }
-            #expect(pem.trimmingCharacters(in: .whitespacesAndNewlines) == "---CA---")
-        }
     }
 
     @Test func anotherCodePageIsToldWithItsPlace() {

@@ -1,3 +1,4 @@
+import Config
 import System
 import Wire
 import YAMLParser
@@ -21,12 +22,14 @@ enum APIServerPort {
         let fragments = ((try? Folder.names(in: places.k3sFragments)) ?? []).filter { $0.hasSuffix(".yaml") }.sorted()
         // A later file wins, as in k3s.
         for path in fragments.reversed().map({ "\(places.k3sFragments)/\($0)" }) + [places.k3s] {
-            guard let bytes = try? File.read(path, limit: limit) else { continue }
+            guard let bytes = try? TextFile.read(path, limit: limit) else { continue }
             var diagnostics = Diagnostics(file: path)
             let port = YAML.compose(bytes, &diagnostics)?["https-listen-port"]?.string.flatMap { UInt16($0) }
             if let port { return port }
         }
-        if let bytes = try? File.read(places.manifest, limit: limit), let port = port(inManifest: bytes) { return port }
+        if let bytes = try? TextFile.read(places.manifest, limit: limit), let port = port(inManifest: bytes) {
+            return port
+        }
         guard let server, let address = SocketAddress(String(server.dropFirst("https://".count))),
             address.address.isLoopback || isHere(address.address)
         else { return usual }

@@ -30,12 +30,12 @@ struct Server: Sendable {
         let bytes: [UInt8]
         let path: String = settings.urlFile
         do throws(Errno) {
-            bytes = try File.read(path, limit: Self.limitBytes)
+            bytes = try TextFile.read(path, limit: Self.limitBytes)
         } catch {
             guard isForDaemon || error.code != EACCES else { throw Failure(text: "\(error): run `sudo lbd notify`") }
             throw Failure(text: "\(error): put the URL into that file, and let the group lbd read it")
         }
-        let text: String = ByteOrderMark.decode(bytes) ?? String(decoding: bytes, as: UTF8.self)
+        let text = String(decoding: YAML.legible(bytes), as: UTF8.self)
         let words: [Substring] = text.split(whereSeparator: \.isNewline).filter { $0.first { !$0.isWhitespace } != "#" }
             .flatMap { $0.split(whereSeparator: \.isWhitespace) }
         url = words.joined()

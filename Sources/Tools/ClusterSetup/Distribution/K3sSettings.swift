@@ -1,3 +1,4 @@
+import Config
 internal import Glibc
 import KubeWatch
 import System
@@ -31,7 +32,7 @@ struct K3sSettings {
         do throws(Errno) { names = try Folder.names(in: "\(root)\(path).d") } catch { recordReadError(error) }
         let dropIns = names.filter { name in [".yaml", ".yml"].contains { name.lowercased().hasSuffix($0) } }
         for file in [path] + dropIns.sorted().map({ "\(path).d/\($0)" }) {
-            do throws(Errno) { add(try File.read(root + file, limit: YAML.maximumLength), from: file) } catch {
+            do throws(Errno) { add(try TextFile.read(root + file, limit: YAML.maximumLength), from: file) } catch {
                 recordReadError(error)
             }
         }

@@ -1,3 +1,4 @@
+import Config
 import System
 import YAMLParser
 
@@ -63,7 +64,7 @@ extension ServiceUnit {
 
     /// The `KEY=VALUE` lines of a file, without comments. A backslash continues a line.
     private static func assignments(in path: String) -> [(String, String)] {
-        let bytes = YAML.legible((try? File.read(path, limit: YAML.maximumLength)) ?? [])
+        let bytes = YAML.legible((try? TextFile.read(path, limit: YAML.maximumLength)) ?? [])
         let lines = String(decoding: bytes, as: UTF8.self).split(
             omittingEmptySubsequences: false, whereSeparator: \.isNewline
         ).map(\.trimmed).filter { !$0.hasPrefix("#") && !$0.hasPrefix(";") }

@@ -57,7 +57,7 @@ extension Enrollment {
     }
 
     private static func mirrored(at path: String) -> (configMap: String?, resources: String?) {
-        Mirror.sources(of: (try? File.read(path, limit: YAML.maximumLength)) ?? [])
+        Mirror.sources(of: (try? TextFile.read(path, limit: YAML.maximumLength)) ?? [])
     }
 
     /// The JSON of the pools' ConfigMap; nil if there is none.

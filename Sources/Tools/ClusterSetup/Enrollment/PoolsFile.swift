@@ -12,7 +12,8 @@ package struct PoolsFile {
     package init(path: String) throws(ConfigurationError) {
         let bytes: [UInt8]
         do {
-            bytes = try File.read(path == "-" ? "/dev/stdin" : path, limit: YAML.maximumLength + 1, acceptsPipes: true)
+            bytes = try TextFile.read(
+                path == "-" ? "/dev/stdin" : path, limit: YAML.maximumLength + 1, acceptsPipes: true)
         } catch { throw ConfigurationError(file: path, message: "\(error)") }
         pools = try PoolsReader.read(bytes, file: path)
         let legible: [UInt8] = YAML.legible(bytes)
