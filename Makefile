@@ -53,7 +53,6 @@ DEBS := $(ARCHITECTURES:%=dist/lbd_$(VERSION)_%.deb)
 # What `make deb` builds.
 ARCH := $(ARCHITECTURES)
 $(if $(filter-out $(ARCHITECTURES),$(ARCH)),$(error There is no package for ARCH=$(ARCH). Use arm64 (Raspberry Pi) or amd64))
-RELEASES := 0.1 0.2 0.3 0.4 0.5 0.6
 
 # Debian packages: to build; to try out; to package; to check. kubectl may come from elsewhere.
 # Swift links with the C++ compiler's library. Its toolchain from elsewhere than Debian loads the last three.
@@ -237,13 +236,11 @@ check-kubeadm: root packages-check $(DEB) ## docs/install.md on a cluster by kub
 	@scripts/install-packages containerd=containerd runc=runc docker-registry=docker-registry containernetworking-plugins
 	cd Tests/Appliance && LBD_PACKAGE=$(CURDIR)/$(DEB) $(PYTEST) $(NAMED) --timeout=3600 kubeadm
 
-check-upgrade: root packages-check $(PACKAGED) ## from each release and back, node by node and by the package (RELEASES=0.3: from one)
-	for release in $(RELEASES); do \
-	  export LBD_RELEASE=$$release; \
-	  scripts/released-build >/dev/null; \
-	  (cd Tests/Interop && LBD_BINARY=$(CURDIR)/$(PACKAGED) $(PYTEST) --numprocesses=$(WORKERS) --dist=loadfile upgrade); \
-	  (cd Tests/Packaging && $(PYTEST) upgrade); \
-	done
+check-upgrade: root packages-check $(PACKAGED) ## from the last release and back, node by node and by the package; a start on what each release has stored
+	scripts/released-build >/dev/null
+	cd Tests/Interop && LBD_BINARY=$(CURDIR)/$(PACKAGED) \
+	  $(PYTEST) $(NAMED) --numprocesses=$(WORKERS) --dist=loadfile upgrade test_samples.py
+	cd Tests/Packaging && $(PYTEST) upgrade
 
 # The Debian systems of the packaging and appliance tests.
 SUITES = trixie $(if $(IS_LONG),bookworm)

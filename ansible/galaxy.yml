@@ -1,7 +1,7 @@
 ---
 namespace: lbd
 name: cluster
-version: 0.7.0
+version: 0.8.0
 description: Installs, upgrades and removes lbd, a load balancer for Kubernetes on Raspberry Pis
 readme: README.md
 authors: [lbd maintainers]

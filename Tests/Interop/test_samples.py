@@ -11,9 +11,13 @@ from typing import Any
 import pytest
 from lab import objects, samples
 from lab.fixtures import folder_of, use
+from lab.node import LbdNode
 from lab.samples import SAMPLES, SECONDS
 from lab.varlink import call
 from lab.waiting import eventually
+
+RELEASES = sorted((path.name for path in SAMPLES.iterdir()), key=samples.version_of)
+_STATUS_FILES = ("status.json", "page-status.json")
 
 
 def keys(value: Any, path: str = "") -> set[str]:
@@ -37,9 +41,26 @@ def lasting(found: set[str]) -> set[str]:
     return {key for key in found if not passing.search(key)}
 
 
-@pytest.mark.parametrize("release", sorted(path.name for path in SAMPLES.iterdir()))
+def assert_interfaces_stay(node: LbdNode, stored: Path) -> None:
+    """Every JSON key, Varlink field and metric of the release is still there."""
+    declared = fields((stored / "io.lbd.varlink").read_text())
+    assert "Address.owner: ?string" in declared and "GetStatus.node: string" in declared
+    assert declared - fields(samples.description(node)) == set()
+
+    def lacks_nothing() -> bool:
+        status, page = (lasting(keys(json.loads((stored / name).read_text()))) for name in _STATUS_FILES)
+        missing = status - keys(samples.status_json(node))
+        missing |= page - keys(json.loads(samples.page(node, "/status.json")))
+        missing |= set((stored / "metrics.txt").read_text().splitlines()) - samples.metric_names(node)
+        assert not missing, sorted(missing)
+        return True
+
+    eventually("all keys and metrics", lacks_nothing, SECONDS, 1)
+
+
+@pytest.mark.parametrize("release", RELEASES, ids=[*RELEASES[:-1], "latest"])
 def test_an_upgrade_keeps_addresses_and_interfaces(release: str, request: pytest.FixtureRequest, folder: Path) -> None:
-    """All Services keep their addresses, and every JSON key, Varlink field and metric of the release is still there."""
+    """All Services keep their addresses, and scripts for the latest release keep working."""
     stored, version = SAMPLES / release, samples.version_of(release)
 
     def load(name: str) -> Any:
@@ -68,20 +89,8 @@ def test_an_upgrade_keeps_addresses_and_interfaces(release: str, request: pytest
         eventually("the secret", lambda: kept.exists() and json.loads(kept.read_text())["secrets"], SECONDS)
         assert json.loads(kept.read_text())["secrets"] == load("state/gossip.json")["secrets"]
 
-        declared = fields((stored / "io.lbd.varlink").read_text())
-        assert "Address.owner: ?string" in declared and "GetStatus.node: string" in declared
-        assert declared - fields(samples.description(node)) == set()
-
-        def lacks_nothing() -> bool:
-            missing = lasting(keys(load("status.json"))) - keys(samples.status_json(node))
-            if version >= (0, 2):
-                page = json.loads(samples.page(node, "/status.json"))
-                missing |= lasting(keys(load("page-status.json"))) - keys(page)
-                missing |= set((stored / "metrics.txt").read_text().splitlines()) - samples.metric_names(node)
-            assert not missing, sorted(missing)
-            return True
-
-        eventually("all keys and metrics", lacks_nothing, SECONDS, 1)
+        if release == RELEASES[-1]:
+            assert_interfaces_stay(node, stored)
 
         if version >= (0, 2):
             history = call(Path(node.settings["runtime"]) / "io.lbd", "io.lbd.GetHistory")["entries"]

@@ -41,8 +41,8 @@ NOTIFICATION_KINDS = {1: "notification-claim", 2: "notification-sending", 3: "no
 def _user_kind(message: bytes) -> str:
     if message[0] == 12:  # The type follows the sender's name and a number.
         return HANDOVER_KINDS[message[7 + message[2]]]
-    if message[0] == 14:  # The type follows the version.
-        return NOTIFICATION_KINDS[message[2]]
+    if message[0] == 14:  # In version 1, the type follows the version.
+        return NOTIFICATION_KINDS[message[2]] if message[1] == 1 else "incidents"
     if message[0] == 1 and message[31 + message[18]] & 0x80:  # The top bit of the interval.
         return "steady-beat"
     return USER_KINDS[message[0]]

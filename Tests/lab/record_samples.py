@@ -1,6 +1,6 @@
-"""Runs a released lbd in the lab, and stores what it wrote and sent in Tests/Samples/RELEASE.
+"""Runs the latest release in the lab, and stores what it wrote and sent in Tests/Samples/RELEASE.
 
-    cd Tests && sudo /usr/bin/python3 -m lab.record_samples 0.3
+    cd Tests && sudo /usr/bin/python3 -m lab.record_samples
 
 Run it once for each release, after scripts/released-build has learnt its commit. It needs python3-cryptography beside
 the packages of `make check`, and takes a few minutes."""
@@ -28,7 +28,7 @@ from lab.gossip_capture import (
 )
 from lab.neighbours import resolve
 from lab.node import lbd_binary
-from lab.released import released_binary
+from lab.released import released_binary, released_version
 from lab.samples import SECONDS, Version
 from lab.shares import SHARE, wait_for_carriers
 from lab.standin.control import StandInControlPlane
@@ -43,7 +43,7 @@ add chain ip web postrouting {{ type nat hook postrouting priority srcnat; }}
 add rule ip web postrouting ct status dnat masquerade
 """
 _CHECK_KINDS = ("handover-check", "handover-unknown")
-"""Since 0.5, and only before an optional move."""
+"""Only sent before an optional move."""
 
 
 class Recorder:
@@ -73,14 +73,12 @@ class Recorder:
 
     def install(self) -> None:
         """The package's lbd.yaml with all keys, and the kubeconfig that `lbd enroll` prints."""
-        place = "etc/lbd" if self.version <= (0, 3) else "usr/share/doc/lbd/examples"
-        self.store("etc/lbd.yaml", (lbd_binary().parent / "files" / place / "lbd.yaml").read_bytes())
+        self.store("etc/lbd.yaml", (lbd_binary().parent / "files/usr/share/doc/lbd/examples/lbd.yaml").read_bytes())
         enroll = (str(lbd_binary()), "enroll", "--kubeconfig", str(self.control.kubeconfig_for("admin")))
         self.store("etc/kubeconfig", self.control.namespace.run(*enroll, timeout=SECONDS).stdout)
         self.cluster.config_map(samples.pools(self.version))
-        if self.version >= (0, 4):
-            # Its UID identifies the cluster in saved.json.
-            self.control.apply(objects.service("kubernetes", type="ClusterIP"))
+        # Its UID identifies the cluster in saved.json.
+        self.control.apply(objects.service("kubernetes", type="ClusterIP"))
         samples.start(self.cluster)
 
     def serve(self) -> None:
@@ -96,26 +94,22 @@ class Recorder:
             "leased": {"annotations": {"metallb.universe.tf/address-pool": "router"}},
             "shared": {"annotations": SHARE, "externalTrafficPolicy": "Local", "loadBalancerIP": "192.168.2.140"},
         }
-        control.apply(*[objects.service(name, **spec) for name, spec in services.items() if name in wanted])
+        control.apply(*[objects.service(name, **spec) for name, spec in services.items()])
         control.apply(objects.service("pending", loadBalancerIP="192.168.3.1"))
         control.apply(objects.service("other", loadBalancerClass="example.org/other"))
-        if self.version >= (0, 5):
-            self.cluster.route("default", "site", ["site.example.org"], None, "web")
+        self.cluster.route("default", "site", ["site.example.org"], None, "web")
         samples.add_endpoints(self.cluster, self.version)
         samples.wait_announced(self.node, self.version)
         eventually("the router has the route", lambda: self.node.status()["peers"][0]["announced"], SECONDS)
         eventually("saved.json", self.node.saved.exists, SECONDS)
-        if self.version >= (0, 2):
-            eventually("BFD", lambda: self.node.status()["peers"][0].get("bfd") == "Up", SECONDS)
-            eventually("the bindings", lambda: "default/second" in str(self.cluster.leases()), SECONDS)
-        if self.version >= (0, 3):
-            wait_for_carriers(self.cluster, wanted["shared"])
-            eventually("the names", lambda: self.node.saved.read_text().count(".local") == len(wanted), SECONDS)
-        if self.version >= (0, 4):
-            forwards.annotate(self.cluster, "web", "80")
-            forwards.wait_for_states(self.cluster, "open")
-            eventually("the forward is saved", lambda: "PCP" in self.node.saved.read_text(), SECONDS)
-            eventually("the Lease of the names", lambda: "shared.local" in str(self.cluster.leases()), SECONDS)
+        eventually("BFD", lambda: self.node.status()["peers"][0].get("bfd") == "Up", SECONDS)
+        eventually("the bindings", lambda: "default/second" in str(self.cluster.leases()), SECONDS)
+        wait_for_carriers(self.cluster, wanted["shared"])
+        eventually("the names", lambda: self.node.saved.read_text().count(".local") == len(wanted), SECONDS)
+        forwards.annotate(self.cluster, "web", "80")
+        forwards.wait_for_states(self.cluster, "open")
+        eventually("the forward is saved", lambda: "PCP" in self.node.saved.read_text(), SECONDS)
+        eventually("the Lease of the names", lambda: "shared.local" in str(self.cluster.leases()), SECONDS)
         resolve(self.cluster.lan.client, wanted["web"], SECONDS)
         layer2 = [address for name, address in wanted.items() if name != "routed"]
         eventually("all is saved", lambda: all(each in self.node.saved.read_text() for each in layer2), SECONDS)
@@ -124,9 +118,8 @@ class Recorder:
         """What people's scripts and Prometheus read."""
         self.store_json("status.json", samples.status_json(self.node))
         self.store("io.lbd.varlink", samples.description(self.node))
-        if self.version >= (0, 2):
-            self.store_json("page-status.json", json.loads(samples.page(self.node, "/status.json")))
-            self.store("metrics.txt", "".join(f"{name}\n" for name in sorted(samples.metric_names(self.node))))
+        self.store_json("page-status.json", json.loads(samples.page(self.node, "/status.json")))
+        self.store("metrics.txt", "".join(f"{name}\n" for name in sorted(samples.metric_names(self.node))))
 
     def store_state(self) -> None:
         """What the next daemon finds after an upgrade, which ends the old one by SIGUSR1."""
@@ -135,8 +128,7 @@ class Recorder:
         for path in [*self.node.folder.glob("state/**/*"), *self.node.folder.glob("run/*"), self.node.pools]:
             if path.is_file() and path.stat().st_size:
                 self.store(str(path.relative_to(self.node.folder)), path.read_bytes())
-        routes = ["ingresses"] if self.version >= (0, 5) else []
-        for plural in ("secrets", "configmaps", "leases", "services", *routes):
+        for plural in ("secrets", "configmaps", "leases", "services", "ingresses"):
             self.store_json(f"cluster/{plural}.json", self.control.standin.objects(plural))
         self.node.start()
         samples.wait_announced(self.node, self.version)
@@ -176,10 +168,8 @@ class Recorder:
         with without_gossip(lan.nodes["raspberry"]):
             self.collect("indirect-ping", "nack", "stream-ping", "stream-ack")
         self.node.kill()
-        user_kinds = [kind for number, kind in USER_KINDS.items() if number < 10 or self.version >= (0, 3)]
-        self.collect(*MEMBERLIST_KINDS.values(), *STREAM_KINDS.values(), *set(user_kinds) - {"offer"})
-        if self.version >= (0, 4):
-            self.hand_over()
+        self.collect(*MEMBERLIST_KINDS.values(), *STREAM_KINDS.values(), *set(USER_KINDS.values()) - {"offer"})
+        self.hand_over()
 
     def store_messages(self) -> None:
         """One packet of each kind that was collected."""
@@ -207,10 +197,8 @@ class Recorder:
             self.node.exclude()
             # Only a slow kernel causes `busy`, which has no body.
             self.collect("steady-beat", *set(HANDOVER_KINDS.values()) - {"handover-busy", *_CHECK_KINDS})
-        if self.version >= (0, 5):
-            self.postpone_move()
-        if self.version >= (0, 6):
-            self.offer_address()
+        self.postpone_move()
+        self.offer_address()
         self.node.exclude(False)
 
     def postpone_move(self) -> None:
@@ -262,7 +250,7 @@ class Recorder:
                 return [body for body in server.messages() if "raspberry is unreachable" in body]
 
             self.store("notifications/webhook.json", eventually("the notification", bodies, SECONDS)[0])
-            self.collect(*NOTIFICATION_KINDS.values())
+            self.collect("incidents", *NOTIFICATION_KINDS.values())
             self.node.process.signal(signal.SIGUSR1)
             self.node.process.wait(SECONDS)
         self.store("notifications/saved.json", self.node.saved.read_bytes())
@@ -308,8 +296,7 @@ class Recorder:
         self.store_json("rescheduling/status.json", samples.status_json(self.node))
         self.store_json("rescheduling/leases.json", [self.cluster.leases()["lbd-reschedule"]])
         self.store_json("rescheduling/nodes.json", [self.control.get("/api/v1/nodes/raspberry")])
-        if self.version >= (0, 6):
-            self.store_replacement()
+        self.store_replacement()
         self.cluster.lan.rejoin("raspberry")
 
     def store_replacement(self) -> None:
@@ -366,11 +353,10 @@ class Recorder:
 
 def main() -> None:
     """Records one release. Its directory is replaced only if all steps succeed."""
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("release", help="such as 0.3")
-    release = os.environ["LBD_RELEASE"] = parser.parse_args().release
+    argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter).parse_args()
     os.environ["LBD_BINARY"] = str(released_binary())
-    version = samples.version_of(release)
+    version = released_version()[:2]
+    release = "{}.{}".format(*version)
     with tempfile.TemporaryDirectory(prefix="lbd-samples-") as name:
         folder = Path(name)
         with samples.sample_cluster(version, folder) as cluster, GossipCapture(cluster.lan) as capture:
@@ -381,16 +367,12 @@ def main() -> None:
                 recorder.store_reports()
                 recorder.store_state()
                 recorder.cause_messages()
-                if version >= (0, 4):
-                    recorder.store_bypass()
-                if version >= (0, 6):
-                    recorder.store_notification()
+                recorder.store_bypass()
+                recorder.store_notification()
                 recorder.store_messages()
-                if version >= (0, 5):
-                    recorder.store_rescheduling()
-                    recorder.store_closing_forward()
-                if version >= (0, 2):
-                    recorder.store_mirror_of_resources()
+                recorder.store_rescheduling()
+                recorder.store_closing_forward()
+                recorder.store_mirror_of_resources()
             except AssertionError:
                 print(cluster.tail())
                 raise

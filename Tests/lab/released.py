@@ -1,4 +1,4 @@
-"""The release beside which the present program has to work: LBD_RELEASE, else the latest."""
+"""The latest release, beside which the present program has to work."""
 
 from __future__ import annotations
 
@@ -17,6 +17,6 @@ def released_binary() -> Path:
 
 
 def released_version() -> tuple[int, ...]:
-    """The version that the released `lbd` prints, such as (0, 2, 0)."""
+    """The version that the released `lbd` prints, such as (0, 7, 0)."""
     printed = subprocess.check_output([released_binary(), "--version"], text=True, timeout=60)
     return tuple(int(part) for part in printed.split()[1].split("."))

@@ -1,2 +1,2 @@
 /// The version that `lbd --version` prints.
-package let version = "0.7.0"
+package let version = "0.8.0"

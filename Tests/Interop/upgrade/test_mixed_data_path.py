@@ -12,7 +12,7 @@ from lab.waiting import eventually
 
 
 def test_nodes_of_the_last_release_replace_it_too(cluster: Cluster) -> None:
-    """The owner runs the present program. To 0.1, a node without kube-proxy looks like one without a network."""
+    """The owner runs the present program. The others must understand how it reports its kube-proxy."""
     proxies = cluster.data_path
     assert isinstance(proxies, KubeProxies)
     address, owner = cluster.served()

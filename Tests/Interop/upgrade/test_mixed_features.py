@@ -1,4 +1,4 @@
-"""Features that not every release has, in a cluster that is partly upgraded or goes back."""
+"""Custom resources and shared addresses in a cluster that is partly upgraded or goes back."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from collections.abc import Callable
 from lab.cluster import Cluster
 from lab.neighbours import resolve
 from lab.node import LbdNode
-from lab.released import released_binary, released_version
+from lab.released import released_binary
 from lab.shares import SHARE, carriers, wait_for_carriers
 from lab.standin.control import StandInControlPlane
 from lab.waiting import eventually
@@ -29,22 +29,16 @@ def test_the_release_reads_the_mirror_of_custom_resources(single: LbdNode) -> No
     assert checked.stdout == f"{single.pools}: ok: 1 pool, 73 addresses\n"
 
 
-def test_an_address_is_shared_only_if_all_nodes_can_share(standin_cluster: Callable[..., Cluster]) -> None:
-    """`lbd.io/share` is new in 0.3. Beside an older node the owner serves all clients, and an Event says why."""
+def test_an_address_stays_shared(standin_cluster: Callable[..., Cluster]) -> None:
     cluster = standin_cluster()
-    namespace, address = cluster.expose(annotations=SHARE, externalTrafficPolicy="Local")
+    _, address = cluster.expose(annotations=SHARE, externalTrafficPolicy="Local")
     wait_for_carriers(cluster, address)
     name = cluster.nodes["gooseberry"].status()["services"][0]["addresses"][0]["owner"]
     owner = cluster.nodes[name]
     node = next(node for node in cluster.nodes.values() if node is not owner)
     node.process.argv[0] = str(released_binary())
     assert node.restart() == 0
-    if released_version() >= (0, 3):
-        wait_for_carriers(cluster, address)
-        carrier = cluster.node_with(resolve(cluster.lan.client, address, 30))
-        for each in cluster.nodes.values():
-            eventually(f"the client on {each.name}", lambda: carriers(each, address).get(carrier.name) == 1, 60)
-    else:
-        eventually("the Event", lambda: any("0.3 or newer" in event for event in cluster.events(namespace)), 60, 0.5)
-        eventually("the share ends", lambda: not carriers(owner, address), 60)
-        assert resolve(cluster.lan.client, address, 30) == owner.host.mac
+    wait_for_carriers(cluster, address)
+    carrier = cluster.node_with(resolve(cluster.lan.client, address, 30))
+    for each in cluster.nodes.values():
+        eventually(f"the client on {each.name}", lambda: carriers(each, address).get(carrier.name) == 1, 60)

@@ -1,4 +1,4 @@
-"""Names in a cluster that is partly upgraded. 0.3 publishes them through Avahi, and earlier releases have none."""
+"""Names in a cluster that is partly upgraded."""
 
 import time
 from contextlib import ExitStack
@@ -6,17 +6,16 @@ from contextlib import ExitStack
 from lab import mdns
 from lab.avahi import Avahi
 from lab.node import lbd_binary
-from lab.released import released_binary, released_version
+from lab.released import released_binary
 from lab.waiting import eventually
 
 
 def test_a_name_stays_and_follows_its_service(standin_cluster, tmp_path):
     cluster = standin_cluster()
     old = cluster.nodes["raspberry"]
-    publishers = [node for node in cluster.nodes.values() if node is not old or released_version() >= (0, 3)]
 
     def wait_for(address):
-        expected = {node.host.address: address for node in publishers}
+        expected = {node.host.address: address for node in cluster.nodes.values()}
         eventually(f"{address} from all", lambda: mdns.answers(cluster.lan.client, "web.local") == expected)
 
     with ExitStack() as ends:

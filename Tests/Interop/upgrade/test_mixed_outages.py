@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterator
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -14,8 +13,7 @@ from lab.node import lbd_binary
 from lab.outages import Outage, Part
 from lab.pod_cluster import PodCluster, pod_cluster, wait_for_pods
 from lab.pod_target import PodTarget, restart
-from lab.released import released_binary, released_version
-from lab.streams import Use
+from lab.released import released_binary
 from lab.waiting import eventually
 
 OWNER = NODES[0]
@@ -33,8 +31,7 @@ def pods(request: pytest.FixtureRequest, folder: Path) -> Iterator[PodCluster]:
 def test_a_short_outage_in_a_mixed_group(
     request: pytest.FixtureRequest, pods: PodCluster, is_owner_released: bool
 ) -> None:
-    """New connections are always served. Open ones survive if the new owner runs this program, and the old one can
-    list them, as it can since 0.4."""
+    """New connections are served, and open ones survive."""
     use(request, pods)
     restart(pods, {node: released_binary() if (node == OWNER) == is_owner_released else lbd_binary() for node in NODES})
     serving = list(pods.echo_pods.values())
@@ -43,6 +40,4 @@ def test_a_short_outage_in_a_mixed_group(
         eventually("the addresses have moved", lambda: (owners := target.owners()) and OWNER not in owners)
         for flow in target.flows:
             wait_for_pods(flow, serving)
-    if is_owner_released and released_version() >= (0, 4):
-        # The bypass of 0.4 has deleted the entries of UDP streams to other nodes by then.
-        replace(result, streams=[each for each in result.streams if each.use is not Use.UDP]).assert_harmless()
+    result.assert_harmless()

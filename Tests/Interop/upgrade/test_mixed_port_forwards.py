@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import signal
 
 import pytest
@@ -12,9 +11,6 @@ from lab.miniupnpd import PUBLIC, HomeRouter
 from lab.node import lbd_binary
 from lab.released import released_binary
 from lab.waiting import eventually
-
-# These releases have no port forwarding.
-__test__ = os.environ.get("LBD_RELEASE") not in ("0.1", "0.2", "0.3")
 
 RENEWAL = "ext port {0} to|port {0} .* replacing"
 """What miniupnpd logs, for UPnP and for PCP."""

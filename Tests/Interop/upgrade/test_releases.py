@@ -16,7 +16,7 @@ import pytest
 from lab.cluster import Cluster
 from lab.node import LbdNode, lbd_binary
 from lab.pools import POOL
-from lab.released import released_binary, released_version
+from lab.released import released_binary
 from lab.varlink import Varlink
 from lab.waiting import eventually
 
@@ -149,7 +149,7 @@ def _shape(value: Any, path: str = "") -> set[str]:
 
 
 def _cause_an_incident(cluster: Cluster, node: LbdNode) -> None:
-    """In 0.6 an app that has never been up is one too. Now it has to be up first."""
+    """An app has to be up first."""
     namespace = cluster.namespace()
     cluster.pods(namespace, "brief", [node.name])
     cluster.service(namespace, "brief")
@@ -167,7 +167,7 @@ def test_the_status_has_all_that_the_last_release_told(cluster: Cluster) -> None
     """Each release's `lbd status` reads the other's daemon; every key of `--json` is there, of the same kind; every
     type and field of the Varlink interface is declared."""
     cluster.served()
-    # A note for the present program, as 0.3 has one about the missing Avahi.
+    # For a note.
     cluster.route(cluster.namespace(), "unserved", ["unserved.local"], None)
     node = cluster.nodes["gooseberry"]
     described: dict[Path, str] = {}
@@ -181,9 +181,7 @@ def test_the_status_has_all_that_the_last_release_told(cluster: Cluster) -> None
                 eventually("its note", lambda: node.status().get("notes"))
                 _cause_an_incident(cluster, node)
             for client in both:
-                # Since 0.6, the text without it is a summary.
-                details = ["--all"] if client == lbd_binary() or released_version() >= (0, 6) else []
-                shown = _run(client, "status", *details, "--config", str(node.config))
+                shown = _run(client, "status", "--all", "--config", str(node.config))
                 assert shown.returncode == 0 and "address-pool-1" in shown.stdout, shown.stderr
                 machine = _run(client, "status", "--json", "--config", str(node.config))
                 assert machine.returncode == 0, machine.stderr

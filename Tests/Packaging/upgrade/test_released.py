@@ -8,8 +8,8 @@ import subprocess
 from pathlib import Path
 
 from booted import Booted
-from debian import SCRIPTS, Package
-from lab.released import released_binary, released_version
+from debian import Package
+from lab.released import released_binary
 from lab.waiting import eventually
 
 _INSTALL = ("dpkg", "--install")
@@ -17,7 +17,9 @@ _INSTALL = ("dpkg", "--install")
 
 _FILES = {
     "/etc/lbd/lbd.yaml": ("root:root 644", "node: gooseberry\n"),
-    "/etc/lbd/pools.yaml": ("lbd:lbd 644", "address-pools: [{name: a, protocol: layer2, addresses: [10.0.0.0/24]}]\n"),
+    "/etc/lbd/pools.yaml": (
+        "root:root 644", "address-pools: [{name: a, protocol: layer2, addresses: [10.0.0.0/24]}]\n",
+    ),
     "/etc/lbd/kubeconfig": ("root:lbd 640", "clusters: []\n"),
     "/etc/lbd/gossip-secret": ("root:lbd 640", "secret\n"),
     "/etc/lbd/notes": ("pi:pi 600", "mine\n"),
@@ -64,34 +66,18 @@ def test_an_upgrade_and_a_downgrade_keep_everything(booted: Booted, package: Pac
         who, mode = owner.split()
         (tmp_path / "text").write_text(text)
         booted.run("bash", "-euc", f"rm -f {path}; cp /mnt/text {path}; chown {who} {path}; chmod {mode} {path}")
-    is_first = old.field("Version") == "0.1.0"
-    if not is_first:
-        booted.run("chown", "root:root", "/etc/lbd/pools.yaml")
     booted.run("systemctl", "start", "lbd")
     instance = booted.run("cat", "/var/lib/lbd/instance")
     _is_whole(booted, instance)
     before = _owners(booted)
-    assert before["/etc/lbd"] == ("root:lbd 1775" if is_first else "root:root 755")
+    assert before["/etc/lbd"] == "root:root 755"
 
     booted.run(*_INSTALL, f"/mnt/{new.path.name}")
     _is_whole(booted, instance)
-    now_roots = {"/etc/lbd": "root:root 755", "/etc/lbd/pools.yaml": "root:root 644"}
-    assert _owners(booted) == before | now_roots
+    assert _owners(booted) == before
     eventually("the handover at a shutdown is set up", lambda: booted.property("SubState", "lbd-shutdown") == "exited")
 
     booted.run(*_INSTALL, f"/mnt/{old.path.name}")
     _is_whole(booted, instance)
     assert _owners(booted) == before
     assert booted.run("systemctl", "is-system-running") == "running"
-
-
-def test_unedited_settings_follow_the_package(booted: Booted, package: Package, tmp_path: Path) -> None:
-    old = Package(Path(shutil.copy(_released().path, tmp_path / "old.deb")))
-    new = Package(Path(shutil.copy(package.path, tmp_path / "new.deb")))
-    place = "etc/lbd" if released_version() < (0, 4) else "usr/share/lbd/etc"
-    shipped = (old.unpack(tmp_path / "old") / place / "lbd.yaml").read_text()
-    present = (SCRIPTS.parent / "debian/etc/lbd.yaml").read_text()
-    for each, text in ((old, shipped), (new, present), (old, shipped)):
-        booted.run(*_INSTALL, f"/mnt/{each.path.name}")
-        assert booted.run("cat", "/etc/lbd/lbd.yaml") == text.strip()
-        assert "dpkg-" not in booted.run("ls", "/etc/lbd")

@@ -82,9 +82,4 @@ import Wire
         }
         try expectJSON(handover.bytes, contains: Array(JSONSerialization.data(withJSONObject: stored)))
     }
-
-    /// Each value with its path, but without the indices of arrays.
-    private func unordered(_ leaves: [String: String]) -> Set<String> {
-        Set(leaves.map { "\($0.key.replacing(#/\[\d+\]/#, with: "[]")) \($0.value)" })
-    }
 }

@@ -4,6 +4,7 @@ import SWIM
 import Testing
 import Wire
 
+@testable import Apps
 @testable import Balancer
 @testable import Connections
 @testable import Heartbeat
@@ -11,12 +12,13 @@ import Wire
 @testable import Membership
 @testable import Notifications
 
-/// The present program decodes each kind of message that a release sent to other nodes, and encodes it to the same
-/// bytes, so that nodes can be upgraded one by one.
+/// The present program decodes each kind of message that the latest release sent to other nodes, and encodes it to
+/// the same bytes, so that nodes can be upgraded one by one.
 @Suite struct MessageSampleTests {
     /// The first bytes of the messages that were added since the last release, and so have no sample yet.
     private static let unreleasedKinds: Set<UInt8> = []
 
+    private let release = Release.latest
     private static let now = Instant.zero.advanced(by: .seconds(3_600))
 
     /// A line of `messages.txt`: an encrypted datagram or TCP message that contains a message of this kind.
@@ -28,7 +30,7 @@ import Wire
         var isStream: Bool { kind.hasPrefix("stream-") }
     }
 
-    private func samples(of release: Release) throws -> [Sample] {
+    private func samples() throws -> [Sample] {
         try release.text("messages.txt").split(separator: "\n").map { line in
             let fields = line.split(separator: " ").map(String.init)
             try #require(fields.count == 3)
@@ -37,14 +39,14 @@ import Wire
         }
     }
 
-    private func codec(of release: Release) throws -> Codec {
+    private func codec() throws -> Codec {
         Codec(keyring: Keyring(Key(secret: try release.secret(), .aes256)))
     }
 
     /// The content of the user message with this kind.
-    private func payload(_ kind: String, of release: Release) throws -> (sender: String, bytes: [UInt8]) {
-        let sample = try #require(try samples(of: release).first { $0.kind == kind }, "no sample of \(kind)")
-        let messages = try codec(of: release).decode(sample.bytes[...]).messages
+    private func payload(_ kind: String) throws -> (sender: String, bytes: [UInt8]) {
+        let sample = try #require(try samples().first { $0.kind == kind }, "no sample of \(kind)")
+        let messages = try codec().decode(sample.bytes[...]).messages
         guard case .user(let bytes)? = messages.first else { throw CocoaError(.coderReadCorrupt) }
         return (sample.sender, bytes)
     }
@@ -63,10 +65,9 @@ import Wire
         }
         // Its decoder has the same error for all that it rejects.
         known.append(Notifications.Message.kind)
-        let latest = try #require(Release.all.last)
         var recorded: Set<UInt8> = []
-        for sample in try samples(of: latest) where !sample.isStream {
-            for case .user(let bytes) in try codec(of: latest).decode(sample.bytes[...]).messages {
+        for sample in try samples() where !sample.isStream {
+            for case .user(let bytes) in try codec().decode(sample.bytes[...]).messages {
                 recorded.formUnion(bytes.prefix(1))
             }
         }
@@ -76,10 +77,10 @@ import Wire
 
     // MARK: memberlist's messages
 
-    @Test(arguments: Release.all) func datagramsOpen(_ release: Release) throws {
-        let codec = try codec(of: release)
+    @Test func datagramsOpen() throws {
+        let codec = try codec()
         var kinds: Set<String> = []
-        for sample in try samples(of: release) where !sample.isStream {
+        for sample in try samples() where !sample.isStream {
             let datagram = try codec.decode(sample.bytes[...])
             #expect(datagram.errors.isEmpty)
             #expect(try codec.encode(datagram.messages, nonce: Array(sample.bytes[1...12])) == sample.bytes)
@@ -88,10 +89,10 @@ import Wire
         #expect(kinds == ["ping", "indirect-ping", "ack", "nack", "suspect", "alive", "dead", "user"])
     }
 
-    @Test(arguments: Release.all) func streamsOpen(_ release: Release) throws {
-        let codec = try codec(of: release)
+    @Test func streamsOpen() throws {
+        let codec = try codec()
         var kinds: [String] = []
-        for sample in try samples(of: release) where sample.isStream {
+        for sample in try samples() where sample.isStream {
             var decoder = StreamDecoder(codec)
             let decoded = try decoder.append(sample.bytes)
             let message = try #require(decoded)
@@ -170,23 +171,23 @@ import Wire
         return entries
     }
 
-    private func direct(_ kind: String, of release: Release) throws -> DirectMessage {
-        let (sender, bytes) = try payload(kind, of: release)
+    private func direct(_ kind: String) throws -> DirectMessage {
+        let (sender, bytes) = try payload(kind)
         let message = try DirectMessage(bytes)
         #expect(message.sender == sender && message.bytes == bytes)
         return message
     }
 
-    private func heartbeat(_ kind: String, of release: Release) throws -> Heartbeat.Packet.Body {
-        let (sender, bytes) = try payload(kind, of: release)
+    private func heartbeat(_ kind: String) throws -> Heartbeat.Packet.Body {
+        let (sender, bytes) = try payload(kind)
         let packet = try Heartbeat.Packet(bytes)
         #expect(packet.sender == sender && packet.counter < 100_000 && packet.bytes == bytes)
         return packet.body
     }
 
-    @Test(arguments: Release.all) func directMessagesOpen(_ release: Release) throws {
+    @Test func directMessagesOpen() throws {
         for kind in ["registers", "answer", "wanted", "metadata", "finding", "doubted"] {
-            let message = try direct(kind, of: release)
+            let message = try direct(kind)
             switch message.body {
             case .ownerRecords(let bytes):
                 #expect(kind == "registers")
@@ -212,35 +213,33 @@ import Wire
         }
     }
 
-    @Test(arguments: Release.all) func heartbeatsOpen(_ release: Release) throws {
-        guard case .beat(let beat) = try heartbeat("beat", of: release),
-            case .inquiry(_, let missed) = try heartbeat("inquiry", of: release),
-            case .finding(_, let reported, let silence) = try heartbeat("inquiry-finding", of: release),
-            case .syncReply(let bytes, to: _) = try direct("answer", of: release).body
+    @Test func heartbeatsOpen() throws {
+        guard case .beat(let beat) = try heartbeat("beat"),
+            case .inquiry(_, let missed) = try heartbeat("inquiry"),
+            case .finding(_, let reported, let silence) = try heartbeat("inquiry-finding"),
+            case .syncReply(let bytes, to: _) = try direct("answer").body
         else { throw CocoaError(.coderReadCorrupt) }
-        // Since 0.4, nodes without addresses send heartbeats too.
-        let senders: Set = release.isAtLeast("0.4") ? Set(Release.nodes.keys) : ["gooseberry"]
-        #expect(senders.isSuperset(of: [missed, reported]) && silence < 60_000)
+        #expect(Set(Release.nodes.keys).isSuperset(of: [missed, reported]) && silence < 60_000)
         // Nodes that compute different digests would ask each other for their registers for ever.
         var known = OwnerRecords()
         for entry in try registers(in: bytes) { _ = known.merge(entry.record, for: entry.address) }
         let digest = try #require(known.digests["gooseberry"])
         // A shared address counts twice: its owner also carries some of its clients.
-        let count = release.owned.count + (release.isAtLeast("0.3") ? 1 : 0)
+        let count = release.owned.count + 1
         #expect(beat == HeartbeatPayload(claimCount: UInt32(count), digest: digest, intervalMilliseconds: 80))
     }
 
-    @Test(arguments: Release.since("0.4")) func heartbeatsOfANodeWithoutAddressesOpen(_ release: Release) throws {
-        guard case .beat(let beat) = try heartbeat("steady-beat", of: release) else {
+    @Test func heartbeatsOfANodeWithoutAddressesOpen() throws {
+        guard case .beat(let beat) = try heartbeat("steady-beat") else {
             throw CocoaError(.coderReadCorrupt)
         }
         #expect(beat.isSteady && beat.claimCount == 0)
         #expect(beat.intervalMilliseconds < 1_000)
     }
 
-    @Test(arguments: Release.since("0.4"), ["list", "next", "page", "redirect", "expire", "done", "end", "hold"])
-    func handoverMessagesOpen(_ release: Release, type: String) throws {
-        let (sender, bytes) = try payload("handover-\(type)", of: release)
+    @Test(arguments: ["list", "next", "page", "redirect", "expire", "done", "end", "hold"])
+    func handoverMessagesOpen(type: String) throws {
+        let (sender, bytes) = try payload("handover-\(type)")
         let message = try Connections.Message(bytes)
         #expect(message.sender == sender && message.bytes == bytes)
         #expect("\(message.body)".hasPrefix(type))
@@ -256,8 +255,8 @@ import Wire
         }
     }
 
-    @Test(arguments: Release.since("0.5")) func theCheckBeforeAnOptionalMoveOpens(_ release: Release) throws {
-        let payloads = try ["handover-check", "handover-unknown"].map { try payload($0, of: release).bytes }
+    @Test func theCheckBeforeAnOptionalMoveOpens() throws {
+        let payloads = try ["handover-check", "handover-unknown"].map { try payload($0).bytes }
         let messages = try payloads.map { try Connections.Message($0) }
         #expect(messages.map(\.bytes) == payloads)
         guard case .check(let connections) = messages[0].body else { throw CocoaError(.coderReadCorrupt) }
@@ -265,16 +264,16 @@ import Wire
         #expect(messages[1].body == .unknown && messages[1].sender == "gooseberry")
     }
 
-    @Test(arguments: Release.since("0.6")) func theOfferOfAnAddressOpens(_ release: Release) throws {
-        let message = try direct("offer", of: release)
+    @Test func theOfferOfAnAddressOpens() throws {
+        let message = try direct("offer")
         guard case .offer(let address, to: let node) = message.body else { throw CocoaError(.coderReadCorrupt) }
         #expect(address.description == "192.168.2.130")
         #expect(Release.nodes[node] != nil && node != message.sender)
     }
 
-    @Test(arguments: Release.since("0.6"), ["claim", "sending", "sent"])
-    func notificationMessagesOpen(_ release: Release, type: String) throws {
-        let (sender, bytes) = try payload("notification-\(type)", of: release)
+    @Test(arguments: ["claim", "sending", "sent"])
+    func notificationMessagesOpen(type: String) throws {
+        let (sender, bytes) = try payload("notification-\(type)")
         let message = try Notifications.Message(bytes)
         #expect(message.sender == sender && message.bytes == bytes)
         let bodies: [String: Notifications.Message.Body] = ["claim": .claim, "sending": .sending, "sent": .sent]
@@ -284,9 +283,16 @@ import Wire
         #expect(hasOutage == (type == "sent"))
     }
 
-    @Test(arguments: Release.since("0.3")) func clientMessagesOpen(_ release: Release) throws {
-        #expect(try payload("clients-wanted", of: release).bytes == ClientMessage.wanted.bytes(at: Self.now))
-        let bytes = try payload("clients", of: release).bytes
+    @Test func theReportOfAnIncidentOpens() throws {
+        let (sender, bytes) = try payload("incidents")
+        let report = try IncidentReport(bytes)
+        #expect(report.sender == sender && report.bytes == bytes)
+        #expect(report.entries.map(\.id) == ["pods/default/first", "pods/default/second", "pods/default/web"])
+    }
+
+    @Test func clientMessagesOpen() throws {
+        #expect(try payload("clients-wanted").bytes == ClientMessage.wanted.bytes(at: Self.now))
+        let bytes = try payload("clients").bytes
         let message = try ClientMessage(bytes, at: Self.now)
         guard case .clients(let clients) = message, !clients.isEmpty else { throw CocoaError(.coderReadCorrupt) }
         // The router asks for the address that it has leased, and for the one to which it forwards a port.

@@ -5,13 +5,17 @@ import Wire
 
 @testable import KubeWatch
 
-/// The samples of one release in `Tests/Samples`. `Tests/lab/samples.py` describes the cluster that they come from.
+/// The samples of one release in `Tests/Samples`: what it stored, and for the latest also what it sent and printed.
+/// `Tests/lab/samples.py` describes the cluster that they come from.
 struct Release: CustomTestStringConvertible {
     private static let samples = repository.appendingPathComponent("Tests/Samples")
 
     /// Every release that has samples, the oldest first.
     static let all = ((try? FileManager.default.contentsOfDirectory(atPath: samples.path)) ?? []).map(Release.init)
         .sorted { !$0.isAtLeast($1.name) }
+
+    /// The release whose daemons, and whose users' scripts, must work with the present program.
+    static let latest = all.last ?? Release(name: "none")
 
     static func since(_ name: String) -> [Release] { all.filter { $0.isAtLeast(name) } }
 
@@ -85,6 +89,11 @@ func leaves(ofJSON bytes: some Sequence<UInt8>) throws -> [String: String] {
     }
     visit(try JSONSerialization.jsonObject(with: Data(bytes)), at: "")
     return found
+}
+
+/// Each value with its path, but without the indices of arrays.
+func unordered(_ leaves: [String: String]) -> Set<String> {
+    Set(leaves.map { "\($0.key.replacing(#/\[\d+\]/#, with: "[]")) \($0.value)" })
 }
 
 /// Checks that `written` has every value of `sample` under the same key. It may have more.

@@ -14,18 +14,17 @@ import Wire
 @testable import Reporting
 @testable import Shell
 
-/// The present program reads all that each release stored on a node and in the cluster, and writes it the same way, so
-/// that a downgrade works too.
+/// The present program reads all that each release stored on a node and in the cluster, and writes it the same way.
 @Suite struct StoredSampleTests {
-    /// The newest entry of the changelog may not be released yet. Once it is, `scripts/released-build` names it.
+    /// The newest entry of the changelog may not be released yet. Once it is, `scripts/released-build` builds it.
     @Test func everyReleaseHasSamples() throws {
         func read(_ path: String) throws -> String {
             try String(contentsOf: repository.appendingPathComponent(path), encoding: .utf8)
         }
         let logged = try read("debian/changelog").matches(of: #/\blbd \((\d+\.\d+)\.\d+\)/#).dropFirst().map(\.1)
-        let built = try read("scripts/released-build").matches(of: #/\[(\d+\.\d+)\]=/#).map(\.1)
-        #expect(!logged.isEmpty && Set(logged).isSubset(of: built))
-        #expect(Release.all.map(\.name) == built.map(String.init), "run Tests/lab/record_samples.py")
+        let built = try #require(read("scripts/released-build").firstMatch(of: #/release=(\d+\.\d+)/#)).1
+        #expect(Set(logged + [built]) == Set(Release.all.map { $0.name[...] }), "run Tests/lab/record_samples.py")
+        #expect(built == Release.latest.name)
     }
 
     /// A release that stores another file needs another test here.
@@ -215,18 +214,16 @@ import Wire
     // MARK: For other programs
 
     /// During an upgrade the present `lbd status` asks an older daemon.
-    @Test(arguments: Release.all) func theStatusKeepsEveryKey(_ release: Release) throws {
-        let files = [
-            "0.1": "status.json", "0.2": "page-status.json", "0.4": "bypass-status.json",
-            "0.5": "rescheduling/status.json", "0.6": "replacements/status.json",
-        ]
-        for (since, file) in files where release.isAtLeast(since) {
-            let status = try JSONDecoder().decode(NodeStatus.self, from: Data(release.bytes(file)))
-            #expect(status.version.hasPrefix(release.name + "."))
-            #expect(status.leader == "gooseberry" || status.bypasses != nil)
-            let addresses = status.services.flatMap(\.addresses).map(\.address)
-            #expect(Set(addresses) == Set(release.services.values))
-            try expectJSON(JSONEncoder().encode(status), contains: release.bytes(file))
-        }
+    @Test(arguments: [
+        "status.json", "page-status.json", "bypass-status.json", "rescheduling/status.json", "replacements/status.json",
+    ])
+    func theStatusKeepsEveryKey(file: String) throws {
+        let release = Release.latest
+        let status = try JSONDecoder().decode(NodeStatus.self, from: Data(release.bytes(file)))
+        #expect(status.version.hasPrefix(release.name + "."))
+        #expect(status.leader == "gooseberry" || status.bypasses != nil)
+        let addresses = status.services.flatMap(\.addresses).map(\.address)
+        #expect(Set(addresses) == Set(release.services.values))
+        try expectJSON(JSONEncoder().encode(status), contains: release.bytes(file))
     }
 }
