@@ -21,7 +21,7 @@ struct RuntimeFolder {
     /// The file with the data of the last daemon.
     private var handoverPath: String { "\(path)/inheritance.json" }
 
-    private struct File: Codable {
+    struct File: Codable {
         struct Entry: Codable {
             var address: String
             var interfaceIndex: UInt32

@@ -17,7 +17,7 @@ struct Chronicle: Sendable {
     }
 
     /// The contents of the file.
-    private struct File: Codable {
+    struct File: Codable {
         /// The incidents that people are shown.
         var open: [OpenIncident]
         /// The others.

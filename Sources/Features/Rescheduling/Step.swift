@@ -78,10 +78,11 @@ enum Step: Sendable {
         }
     }
 
+    struct LeaseObject: Decodable { var spec: KubeletLease }
+    struct PodList: Decodable { var items: [AppPod]? }
+
     /// Reads the reply to `call`. A list of pods takes too long for the loop.
     func read(_ reply: Reply?) -> Answer {
-        struct LeaseObject: Decodable { var spec: KubeletLease }
-        struct PodList: Decodable { var items: [AppPod]? }
         guard let reply else { return .failed(status: 0, problem: "the API server did not answer") }
         guard (200..<300).contains(reply.status) else { return .failed(status: reply.status, problem: reply.problem) }
         let (decoder, data) = (JSONDecoder(), Data(reply.body))
@@ -98,7 +99,7 @@ enum Step: Sendable {
 }
 
 /// The part of a core/v1 NodeList that names the images.
-private struct NodeList: Decodable {
+struct NodeList: Decodable {
     struct Item: Decodable {
         var metadata: Name
         var status: Status?

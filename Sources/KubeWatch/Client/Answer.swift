@@ -77,12 +77,13 @@ struct Answer: Hashable, Sendable {
         min(max(.zero, .seconds(seconds)), longestRetry)
     }
 
+    struct Written: Decodable {
+        let kind: String?
+        let metadata: Metadata
+    }
+
     /// The metadata of the object in the body; nil for a Status, which answers a deletion, and for anything unreadable.
     private var writtenObject: ObjectMeta? {
-        struct Written: Decodable {
-            let kind: String?
-            let metadata: Metadata
-        }
         guard let object = try? JSONDecoder().decode(Written.self, from: Data(body)), object.kind != "Status" else {
             return nil
         }

@@ -15,7 +15,7 @@ public struct Call: Hashable, Sendable {
         }
     }
 
-    private struct Members: Decodable {
+    struct Members: Decodable {
         var method: String
         var parameters: [String: Parameter]?
         var oneway: Bool?

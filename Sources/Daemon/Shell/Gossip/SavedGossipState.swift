@@ -15,7 +15,7 @@ struct SavedGossipState: Hashable {
     /// The hosts that use a node's name but do not belong to this cluster, with the name that each uses.
     var outsiders: [IPAddress: String] = [:]
 
-    private struct File: Codable {
+    struct File: Codable {
         var secrets: [Data]
         var peers: [String: String]
         var address: String?

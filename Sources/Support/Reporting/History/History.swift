@@ -14,7 +14,7 @@ struct History {
     private static let mostEver = 1 << 48
 
     /// The contents of a file.
-    private struct File: Codable {
+    struct File: Codable {
         /// The number of its first entry, counted from the first ever.
         var first: Int
         var entries: [HistoryEntry]
