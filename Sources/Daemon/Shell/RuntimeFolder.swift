@@ -26,20 +26,12 @@ struct RuntimeFolder {
             var address: String
             var interfaceIndex: UInt32
             var epoch: UInt64?
-
-            private enum CodingKeys: String, CodingKey {
-                case address = "address", interfaceIndex = "interfaceIndex", epoch = "epoch"
-            }
         }
 
         struct Routed: Codable {
             var addresses: [String]
             var labels: [String: String]
             var nodeAddresses: [String]
-
-            private enum CodingKeys: String, CodingKey {
-                case addresses = "addresses", labels = "labels", nodeAddresses = "nodeAddresses"
-            }
         }
 
         struct Watch: Codable {
@@ -47,11 +39,6 @@ struct RuntimeFolder {
             var discriminator: UInt32
             var peerDiscriminator: UInt32
             var sequence: UInt32?
-
-            private enum CodingKeys: String, CodingKey {
-                case router = "router", discriminator = "discriminator", peerDiscriminator = "peerDiscriminator"
-                case sequence = "sequence"
-            }
         }
 
         struct Share: Codable {
@@ -59,11 +46,6 @@ struct RuntimeFolder {
             var interfaceIndex: UInt32
             var carriers: [String]
             var bystanders: [String]
-
-            private enum CodingKeys: String, CodingKey {
-                case address = "address", interfaceIndex = "interfaceIndex", carriers = "carriers"
-                case bystanders = "bystanders"
-            }
         }
 
         /// On the boot clock.
@@ -72,11 +54,6 @@ struct RuntimeFolder {
         var routed: Routed?
         var watches: [Watch]?
         var shares: [Share]?
-
-        private enum CodingKeys: String, CodingKey {
-            case leftAtNanoseconds = "leftAtNanoseconds", claims = "claims", routed = "routed", watches = "watches"
-            case shares = "shares"
-        }
     }
 
     /// The contents of the file.

@@ -30,11 +30,6 @@ struct Chronicle: Sendable {
         var hasStopped: Bool?
         var servers: [String]?
         var cordoned: [String]?
-
-        private enum CodingKeys: String, CodingKey {
-            case open = "open", pending = "pending", availability = "availability", seen = "seen", bootID = "bootID"
-            case hasStopped = "hasStopped", servers = "servers", cordoned = "cordoned"
-        }
     }
 
     /// A clock that is set by more than this was wrong. The history forgets its time only after a large step.

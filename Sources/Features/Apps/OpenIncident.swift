@@ -21,13 +21,6 @@ struct OpenIncident: Codable, Hashable, Sendable {
         var graceSeconds: Int = 0
         /// The process of its node, if this node may have been the one that was cut off.
         var doubtedProcess: UInt64?
-
-        private enum CodingKeys: String, CodingKey {
-            case members = "members", isFailing = "isFailing", lacksControlPlane = "lacksControlPlane"
-            case failingSeconds = "failingSeconds", controlPlaneSeconds = "controlPlaneSeconds"
-            case quietSeconds = "quietSeconds", hasFailed = "hasFailed", suppression = "suppression"
-            case graceSeconds = "graceSeconds", doubtedProcess = "doubtedProcess"
-        }
     }
 
     /// How long an app may take for its first start, and a node for its maintenance.
@@ -191,7 +184,6 @@ struct OpenIncident: Codable, Hashable, Sendable {
     }
 
     private enum CodingKeys: String, CodingKey {
-        case incident = "incident", affected = "affected", services = "services", moved = "moved", lastSeen = "lastSeen"
-        case storedProgress = "progress"
+        case incident, affected, services, moved, lastSeen, storedProgress = "progress"
     }
 }

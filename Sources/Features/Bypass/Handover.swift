@@ -14,11 +14,6 @@ struct Handover: Hashable, Codable, Sendable {
         var isLagging: Bool?
         var isPresumed: Bool?
         var isRouted: Bool?
-
-        private enum CodingKeys: String, CodingKey {
-            case cause = "cause", sinceNanoseconds = "sinceNanoseconds", isOverdue = "isOverdue", restored = "restored"
-            case daemon = "daemon", isLagging = "isLagging", isPresumed = "isPresumed", isRouted = "isRouted"
-        }
     }
 
     /// An older one is from a daemon that was not followed at once.
@@ -67,10 +62,5 @@ struct Handover: Hashable, Codable, Sendable {
                 isLagging: $0.isLagging ?? false, isPresumed: $0.isPresumed ?? false, isRouted: $0.isRouted ?? false,
                 restored: $0.restored)
         }
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case nodes = "nodes", ports = "ports", history = "history", failed = "failed"
-        case leftAtNanoseconds = "leftAtNanoseconds"
     }
 }

@@ -17,8 +17,6 @@ struct History: Hashable, Codable, Sendable {
     private struct Entry: Hashable, Codable {
         var endpoint: ServicePort.Endpoint
         var wasDropped: Bool
-
-        private enum CodingKeys: String, CodingKey { case endpoint = "endpoint", wasDropped = "wasDropped" }
     }
 
     private var entries: [ServicePort.ID: [SocketAddress: Entry]] = [:]
@@ -76,6 +74,4 @@ struct History: Hashable, Codable, Sendable {
         }
         return news
     }
-
-    private enum CodingKeys: String, CodingKey { case entries = "entries", nodes = "nodes" }
 }

@@ -10,8 +10,6 @@ struct ServicePort: Hashable, Codable, Sendable {
         var scope: Route.Scope
         /// The sources that may connect; nil for all.
         var sources: [Prefix]?
-
-        private enum CodingKeys: String, CodingKey { case address = "address", scope = "scope", sources = "sources" }
     }
 
     struct Endpoint: Hashable, Codable, Sendable {
@@ -32,11 +30,6 @@ struct ServicePort: Hashable, Codable, Sendable {
             headlessService.map { "the headless Service \($0) lists the pod too" }
                 ?? (hasIdentity == true ? "the pod has a hostname or an ordinal, as in a StatefulSet" : nil)
         }
-
-        private enum CodingKeys: String, CodingKey {
-            case address = "address", node = "node", condition = "condition", isOnHostNetwork = "isOnHostNetwork"
-            case headlessService = "headlessService", hasIdentity = "hasIdentity"
-        }
     }
 
     /// What stays the same when the endpoints change.
@@ -45,10 +38,6 @@ struct ServicePort: Hashable, Codable, Sendable {
         var name: String
         var portName: String?
         var isIPv6: Bool
-
-        private enum CodingKeys: String, CodingKey {
-            case namespace = "namespace", name = "name", portName = "portName", isIPv6 = "isIPv6"
-        }
     }
 
     var namespace: String
@@ -73,12 +62,6 @@ struct ServicePort: Hashable, Codable, Sendable {
     }
 
     var servingAddresses: Set<SocketAddress> { Set(endpoints.lazy.filter { $0.condition != .notReady }.map(\.address)) }
-
-    private enum CodingKeys: String, CodingKey {
-        case namespace = "namespace", name = "name", portName = "portName", transport = "transport"
-        case frontends = "frontends", endpoints = "endpoints", hasAffinity = "hasAffinity"
-        case isIngressBackend = "isIngressBackend"
-    }
 }
 
 extension ServicePort {

@@ -14,11 +14,6 @@ struct Notification: Encodable, Hashable, Sendable {
         var apps: [String]
         var startUnknown: Bool?
         var endUnknown: Bool?
-
-        private enum CodingKeys: String, CodingKey {
-            case id = "id", node = "node", start = "start", end = "end", apps = "apps"
-            case startUnknown = "startUnknown", endUnknown = "endUnknown"
-        }
     }
 
     /// The most incidents that the text describes.
@@ -87,9 +82,5 @@ struct Notification: Encodable, Hashable, Sendable {
     init(testFrom node: String) {
         (state, title, sender) = (.test, "Test message", node)
         message = "This is a test message from lbd on \(node)."
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case state = "state", title = "title", message = "message", sender = "sender", incidents = "incidents"
     }
 }

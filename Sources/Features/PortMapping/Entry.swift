@@ -74,10 +74,4 @@ struct Entry: Hashable, Codable, Sendable {
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         return String(decoding: (try? encoder.encode(entries)) ?? Data(), as: UTF8.self)
     }
-
-    private enum CodingKeys: String, CodingKey {
-        case forward = "forward", node = "node", asked = "asked", method = "method", isPermanent = "isPermanent"
-        case lifetimeSeconds = "lifetimeSeconds", externalAddress = "externalAddress", problem = "problem"
-        case isClosing = "isClosing", lease = "lease"
-    }
 }

@@ -50,10 +50,6 @@ struct Forward: Hashable, Comparable, Codable, Sendable {
         (status.port, status.target) = (port, target.description)
         return status
     }
-
-    private enum CodingKeys: String, CodingKey {
-        case service = "service", uid = "uid", transport = "transport", externalPort = "externalPort", target = "target"
-    }
 }
 
 extension IPAddress {

@@ -19,11 +19,6 @@ struct Replacements: Equatable {
         var failure: Failure?
         /// Whether a replacement has failed after the last eviction that is allowed.
         var isGivenUp = false
-
-        private enum CodingKeys: String, CodingKey {
-            case pod = "pod", service = "service", node = "node", owner = "owner", evictions = "evictions"
-            case failure = "failure", isGivenUp = "isGivenUp"
-        }
     }
 
     struct Failure: Codable, Equatable {
@@ -32,10 +27,6 @@ struct Replacements: Equatable {
         var image: String
         /// True if no pull has failed, but the pod has been in ContainerCreating for too long.
         var isStuck: Bool?
-
-        private enum CodingKeys: String, CodingKey {
-            case pod = "pod", node = "node", image = "image", isStuck = "isStuck"
-        }
     }
 
     static let leaseName = "lbd-replacements"

@@ -5,7 +5,7 @@ struct APIGroup: Decodable {
     /// The versions' names, such as `v1beta1`, in the server's order.
     let versions: [String]
 
-    private enum CodingKeys: String, CodingKey { case kind = "kind", versions = "versions" }
+    private enum CodingKeys: CodingKey { case kind, versions }
 
     private struct Version: Decodable {
         let version: String

@@ -1,5 +1,5 @@
 extension ConfigMap {
-    private enum CodingKeys: String, CodingKey { case data = "data" }
+    private enum CodingKeys: CodingKey { case data }
 
     private struct Entries: Decodable {
         let config: String?

@@ -10,7 +10,7 @@ extension CustomResource {
     /// The annotation of an IPAddressPool whose IPv4 addresses a DHCP server gives: its value is `true`.
     public static let dhcpAnnotation = "lbd.io/dhcp"
 
-    private enum CodingKeys: String, CodingKey { case spec = "spec" }
+    private enum CodingKeys: CodingKey { case spec }
 
     /// The path of all objects of `kind` in `namespace`.
     public static func path(of kind: Kind, in namespace: String) -> String? {

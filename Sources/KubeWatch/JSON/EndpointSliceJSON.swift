@@ -4,9 +4,7 @@ extension EndpointSlice {
     /// The label that names the Service of a slice.
     static let serviceLabel = "kubernetes.io/service-name"
 
-    private enum CodingKeys: String, CodingKey {
-        case addressType = "addressType", endpoints = "endpoints", ports = "ports", subsets = "subsets"
-    }
+    private enum CodingKeys: CodingKey { case addressType, endpoints, ports, subsets }
 
     private struct Backend: Decodable {
         let addresses: [String]?
@@ -56,9 +54,7 @@ extension EndpointSlice {
     private struct Topology: Decodable {
         let hostname: String?
 
-        enum CodingKeys: String, CodingKey {
-            case hostname = "kubernetes.io/hostname"
-        }
+        enum CodingKeys: String, CodingKey { case hostname = "kubernetes.io/hostname" }
     }
 
     private struct Subset: Decodable {

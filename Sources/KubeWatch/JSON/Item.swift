@@ -5,7 +5,7 @@ enum Item: Decodable {
     /// Not what the schema says. Has the key if at least that could be read.
     case unreadable(ObjectKey?)
 
-    private enum CodingKeys: String, CodingKey { case kind = "kind", metadata = "metadata" }
+    private enum CodingKeys: CodingKey { case kind, metadata }
 
     init(from decoder: any Decoder) throws {
         let schema = try Schema.current(decoder)

@@ -2,7 +2,7 @@ extension Lease {
     /// The annotation that carries the holder's LAN addresses.
     static let addressesAnnotation = "lbd.io/addresses"
 
-    private enum CodingKeys: String, CodingKey { case spec = "spec" }
+    private enum CodingKeys: CodingKey { case spec }
 
     private struct Spec: Decodable {
         let holderIdentity: String?

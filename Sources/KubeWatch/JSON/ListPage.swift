@@ -7,9 +7,9 @@ struct ListPage: Decodable {
     /// The objects, in the server's order.
     let items: [Item]
 
-    private enum CodingKeys: String, CodingKey { case kind = "kind", metadata = "metadata", items = "items" }
+    private enum CodingKeys: CodingKey { case kind, metadata, items }
 
-    private enum MetadataKeys: String, CodingKey { case resourceVersion = "resourceVersion", `continue` = "continue" }
+    private enum MetadataKeys: CodingKey { case resourceVersion, `continue` }
 
     /// Throws unless this is a list of the right kind: an object that is missing from a list counts as deleted.
     init(from decoder: any Decoder) throws {

@@ -21,10 +21,9 @@ struct Metadata: Decodable {
             "purelb.io/addresses", Service.forwardAllAnnotation, WebRoute.classAnnotation, K3sArguments.annotation,
         ] + Service.hostNameAnnotations
 
-    private enum CodingKeys: String, CodingKey {
-        case name = "name", namespace = "namespace", uid = "uid", resourceVersion = "resourceVersion"
-        case annotations = "annotations", labels = "labels", creationTimestamp = "creationTimestamp"
-        case deletionTimestamp = "deletionTimestamp", finalizers = "finalizers"
+    private enum CodingKeys: CodingKey {
+        case name, namespace, uid, resourceVersion, annotations, labels, creationTimestamp, deletionTimestamp
+        case finalizers
     }
 
     init(from decoder: any Decoder) throws {

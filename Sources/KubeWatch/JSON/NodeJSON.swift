@@ -4,7 +4,7 @@ extension Node {
     /// The label that takes a node out of load balancing.
     static let exclusionLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
 
-    private enum CodingKeys: String, CodingKey { case spec = "spec", status = "status" }
+    private enum CodingKeys: CodingKey { case spec, status }
 
     private struct Spec: Decodable {
         let podCIDRs: [String]?

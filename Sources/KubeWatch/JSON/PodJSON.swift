@@ -1,5 +1,5 @@
 extension Pod {
-    private enum CodingKeys: String, CodingKey { case spec = "spec", status = "status" }
+    private enum CodingKeys: CodingKey { case spec, status }
 
     /// The labels that name MetalLB and the part of it: in its manifests, and in its Helm chart.
     private static let componentLabels = [

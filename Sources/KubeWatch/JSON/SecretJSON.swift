@@ -1,7 +1,7 @@
 import FoundationEssentials
 
 extension Secret {
-    private enum CodingKeys: String, CodingKey { case data = "data" }
+    private enum CodingKeys: CodingKey { case data }
 
     private struct Entries: Decodable {
         let secretkey: Data?

@@ -3,7 +3,7 @@ extension ServiceAnnouncement {
     static let ownerLabel = (key: "app.kubernetes.io/managed-by", value: "lbd")
     private static let labelPrefix = "metallb.io/"
 
-    private enum CodingKeys: String, CodingKey { case status = "status" }
+    private enum CodingKeys: CodingKey { case status }
 
     private struct Status: Decodable {
         struct Interface: Decodable {

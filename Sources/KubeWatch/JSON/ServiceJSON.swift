@@ -1,7 +1,7 @@
 import Wire
 
 extension Service {
-    private enum CodingKeys: String, CodingKey { case spec = "spec", status = "status" }
+    private enum CodingKeys: CodingKey { case spec, status }
 
     private struct Spec: Decodable {
         let type: String?

@@ -11,9 +11,7 @@ struct StatusAnswer: Decodable {
     /// details.retryAfterSeconds.
     let retryAfterSeconds: Int?
 
-    private enum CodingKeys: String, CodingKey {
-        case kind = "kind", code = "code", reason = "reason", message = "message", details = "details"
-    }
+    private enum CodingKeys: CodingKey { case kind, code, reason, message, details }
 
     private struct Details: Decodable {
         let retryAfterSeconds: Int?

@@ -9,9 +9,9 @@ enum WatchLine: Decodable {
     /// ERROR: the watch is over.
     case error(StatusAnswer)
 
-    private enum CodingKeys: String, CodingKey { case type = "type", object = "object" }
+    private enum CodingKeys: CodingKey { case type, object }
 
-    private enum ObjectKeys: String, CodingKey { case metadata = "metadata" }
+    private enum ObjectKeys: CodingKey { case metadata }
 
     private struct Version: Decodable {
         let resourceVersion: String?

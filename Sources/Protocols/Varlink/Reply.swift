@@ -11,15 +11,13 @@ public enum Reply: Hashable, Sendable {
     private struct Failure: Encodable {
         var error: String
         var parameters: [String: String]
-
-        private enum CodingKeys: String, CodingKey { case error = "error", parameters = "parameters" }
     }
 
     private struct Answer<Parameters: Decodable>: Decodable {
         var error: String?
         var parameters: Parameters?
 
-        private enum CodingKeys: String, CodingKey { case error = "error", parameters = "parameters" }
+        private enum CodingKeys: CodingKey { case error, parameters }
 
         init(from decoder: any Decoder) throws {
             let members = try decoder.container(keyedBy: CodingKeys.self)

@@ -6,16 +6,10 @@ public struct ServerInfo: Hashable, Sendable {
         var version: String
         var url: String
         var interfaces: [String]
-
-        private enum CodingKeys: String, CodingKey {
-            case vendor = "vendor", product = "product", version = "version", url = "url", interfaces = "interfaces"
-        }
     }
 
     private struct Description: Encodable {
         var description: String
-
-        private enum CodingKeys: String, CodingKey { case description = "description" }
     }
 
     /// The maker of the server.

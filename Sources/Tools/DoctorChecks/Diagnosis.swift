@@ -70,6 +70,4 @@ package struct Diagnosis: Codable, Hashable {
         let commands = parts.dropFirst().map { String(repeating: " ", count: 11) + $0 }
         return [first] + what.dropFirst() + advice + commands
     }
-
-    private enum CodingKeys: String, CodingKey { case node = "node", version = "version", findings = "findings" }
 }

@@ -148,8 +148,4 @@ package struct Finding: Codable, Hashable {
         finding.incident = rest.allSatisfy(\.isConsequence) ? first.incident : nil
         return finding
     }
-
-    private enum CodingKeys: String, CodingKey {
-        case topic = "topic", level = "level", what = "what", advice = "advice", incident = "incident"
-    }
 }

@@ -55,11 +55,6 @@ extension Overview {
 
         /// Whether clients certainly cannot reach the Service.
         package var isDown: Bool { state != State.pending.rawValue && state != State.suspected.rawValue }
-
-        private enum CodingKeys: String, CodingKey {
-            case kind = "kind", state = "state", cause = "cause", advice = "advice", command = "command"
-            case nodes = "nodes"
-        }
     }
 }
 

@@ -27,11 +27,6 @@ public struct Overview: Hashable, Sendable {
             (self.namespace, self.name, self.addresses) = (namespace, name, addresses)
             (self.readyEndpoints, self.problem, self.links, self.outage) = (readyEndpoints, problem, links, outage)
         }
-
-        private enum CodingKeys: String, CodingKey {
-            case namespace = "namespace", name = "name", addresses = "addresses", readyEndpoints = "readyEndpoints"
-            case problem = "problem", names = "names", links = "links", outage = "outage"
-        }
     }
 
     /// A page of a Service.
@@ -42,8 +37,6 @@ public struct Overview: Hashable, Sendable {
         public var url: String
 
         package init(title: String, url: String) { (self.title, self.url) = (title, url) }
-
-        private enum CodingKeys: String, CodingKey { case title = "title", url = "url" }
     }
 
     /// A Service of type LoadBalancer that lbd leaves to another load balancer.
@@ -63,10 +56,6 @@ public struct Overview: Hashable, Sendable {
         package init(namespace: String, name: String, addresses: [String], reason: String, outage: Outage? = nil) {
             (self.namespace, self.name, self.addresses, self.reason) = (namespace, name, addresses, reason)
             self.outage = outage
-        }
-
-        private enum CodingKeys: String, CodingKey {
-            case namespace = "namespace", name = "name", addresses = "addresses", reason = "reason", outage = "outage"
         }
     }
 
@@ -93,11 +82,6 @@ public struct Overview: Hashable, Sendable {
             (self.address, self.owner, self.advertisers, self.interfaces) = (address, owner, advertisers, interfaces)
             (self.announcedSeconds, self.carriers) = (announcedSeconds, carriers)
         }
-
-        private enum CodingKeys: String, CodingKey {
-            case address = "address", owner = "owner", advertisers = "advertisers", interfaces = "interfaces"
-            case announcedSeconds = "announcedSeconds", carriers = "carriers"
-        }
     }
 
     /// A node that gets the traffic of some clients of a shared address.
@@ -109,8 +93,6 @@ public struct Overview: Hashable, Sendable {
 
         /// A value with these fields.
         package init(node: String, clients: Int) { (self.node, self.clients) = (node, clients) }
-
-        private enum CodingKeys: String, CodingKey { case node = "node", clients = "clients" }
     }
 
     /// An address of the hosts themselves, from `hostAddresses` in lbd.yaml.
@@ -122,8 +104,6 @@ public struct Overview: Hashable, Sendable {
 
         /// A value with these fields.
         package init(address: Address, checks: [Check]) { (self.address, self.checks) = (address, checks) }
-
-        private enum CodingKeys: String, CodingKey { case address = "address", checks = "checks" }
     }
 
     /// The result of a node's check.
@@ -139,8 +119,6 @@ public struct Overview: Hashable, Sendable {
         package init(node: String, result: String, reason: String? = nil) {
             (self.node, self.result, self.reason) = (node, result, reason)
         }
-
-        private enum CodingKeys: String, CodingKey { case node = "node", result = "result", reason = "reason" }
     }
 
     /// An address that a host uses which is no node of the cluster.
@@ -152,8 +130,6 @@ public struct Overview: Hashable, Sendable {
 
         /// A value with these fields.
         package init(address: String, station: String) { (self.address, self.station) = (address, station) }
-
-        private enum CodingKeys: String, CodingKey { case address = "address", station = "station" }
     }
 
     /// An address that a pool holds and no Service gets.
@@ -165,8 +141,6 @@ public struct Overview: Hashable, Sendable {
 
         /// A value with these fields.
         package init(address: String, reason: String) { (self.address, self.reason) = (address, reason) }
-
-        private enum CodingKeys: String, CodingKey { case address = "address", reason = "reason" }
     }
 
     /// An active pool.
@@ -196,11 +170,6 @@ public struct Overview: Hashable, Sendable {
             (self.name, self.protocol, self.autoAssign, self.addresses) = (name, `protocol`, autoAssign, addresses)
             (self.used, self.free, self.conflicts, self.reserved) = (used, free, conflicts, reserved)
         }
-
-        private enum CodingKeys: String, CodingKey {
-            case name = "name", `protocol` = "protocol", autoAssign = "autoAssign", addresses = "addresses"
-            case used = "used", free = "free", conflicts = "conflicts", reserved = "reserved"
-        }
     }
 
     /// A node with a daemon.
@@ -223,9 +192,7 @@ public struct Overview: Hashable, Sendable {
             self.problem = problem
         }
 
-        private enum CodingKeys: String, CodingKey {
-            case name = "name", isAlive = "alive", addresses = "addresses", kubeProxy = "kubeProxy", problem = "problem"
-        }
+        private enum CodingKeys: String, CodingKey { case name, isAlive = "alive", addresses, kubeProxy, problem }
     }
 
     /// A member of the group that gossips: a node, or another program that speaks the protocol.
@@ -246,10 +213,6 @@ public struct Overview: Hashable, Sendable {
         package init(name: String, status: String, address: String, seconds: Int, stretch: Int? = nil) {
             (self.name, self.status, self.address, self.seconds) = (name, status, address, seconds)
             self.stretch = stretch
-        }
-
-        private enum CodingKeys: String, CodingKey {
-            case name = "name", status = "status", address = "address", seconds = "seconds", stretch = "stretch"
         }
     }
 

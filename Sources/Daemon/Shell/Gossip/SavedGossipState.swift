@@ -21,11 +21,6 @@ struct SavedGossipState: Hashable {
         var address: String?
         var hasSpeakers: Bool?
         var outsiders: [String: String]?
-
-        private enum CodingKeys: String, CodingKey {
-            case secrets = "secrets", peers = "peers", address = "address", hasSpeakers = "hasSpeakers"
-            case outsiders = "outsiders"
-        }
     }
 
     /// The contents of its file.

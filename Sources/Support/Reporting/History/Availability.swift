@@ -14,8 +14,6 @@ package struct Availability: Codable, Hashable, Sendable {
         package init(time: Int, state: NodeStatus.Health, incident: String? = nil) {
             (self.time, self.state, self.incident) = (time, state, incident)
         }
-
-        private enum CodingKeys: String, CodingKey { case time = "time", state = "state", incident = "incident" }
     }
 
     /// How far back it reaches.
@@ -83,6 +81,4 @@ package struct Availability: Codable, Hashable, Sendable {
         guard past.count > Self.incidentLimit else { return }
         past.remove(at: past.dropLast().firstIndex { !$0.isNotable } ?? 0)
     }
-
-    private enum CodingKeys: String, CodingKey { case tracks = "tracks", past = "past" }
 }

@@ -18,8 +18,6 @@ struct History {
         /// The number of its first entry, counted from the first ever.
         var first: Int
         var entries: [HistoryEntry]
-
-        private enum CodingKeys: String, CodingKey { case first = "first", entries = "entries" }
     }
 
     private(set) var entries: [HistoryEntry] = []

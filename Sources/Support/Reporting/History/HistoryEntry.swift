@@ -48,8 +48,4 @@ package struct HistoryEntry: Codable, Hashable {
     func isRepeated(by other: HistoryEntry) -> Bool {
         (kind, text, from, to, reason) == (other.kind, other.text, other.from, other.to, other.reason)
     }
-
-    private enum CodingKeys: String, CodingKey {
-        case time = "time", kind = "kind", text = "text", times = "times", from = "from", to = "to", reason = "reason"
-    }
 }

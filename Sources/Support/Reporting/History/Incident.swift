@@ -121,10 +121,8 @@ package struct Incident: Codable, Hashable, Sendable {
         return WallClock.text(seconds, format: (isToday ? "" : "%b %-d, ") + "%H:%M" + (withZone ? " %Z" : ""))
     }
 
-    private enum CodingKeys: String, CodingKey {
-        case id = "id", kind = "kind", node = "node", title = "title", start = "start", causeEnd = "causeEnd"
-        case end = "end", endedUnseen = "endedUnseen", effects = "effects", apps = "apps", advice = "advice"
-        case command = "command", details = "details", startUnknown = "startUnknown", causeStart = "causeStart"
-        case notable = "notable"
+    private enum CodingKeys: CodingKey {
+        case id, kind, node, title, start, causeEnd, end, endedUnseen, effects, apps, advice, command, details
+        case startUnknown, causeStart, notable
     }
 }

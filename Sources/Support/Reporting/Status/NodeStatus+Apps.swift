@@ -19,10 +19,6 @@ extension NodeStatus {
 
         /// Its kind and name, for messages.
         package var title: String { "\(kind) \(name)" }
-
-        private enum CodingKeys: String, CodingKey {
-            case kind = "kind", name = "name", backends = "backends", outage = "outage"
-        }
     }
 
     /// What the loss of a node would take down. Services are `NAMESPACE/NAME`, ascending.
@@ -49,12 +45,6 @@ extension NodeStatus {
 
         /// Whether anything depends on the node.
         package var isEmpty: Bool { self == Risk(node: node) }
-
-        private enum CodingKeys: String, CodingKey {
-            case node = "node", apps = "apps", controllers = "controllers", behindControllers = "behindControllers"
-            case internalServices = "internalServices", onlyDNS = "onlyDNS", onlyControlPlane = "onlyControlPlane"
-            case advice = "advice"
-        }
     }
 
     /// What the loss of a node would take down, such as "Jellyfin and Pi-hole; cluster DNS, and …".

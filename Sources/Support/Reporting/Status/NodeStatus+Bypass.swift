@@ -62,10 +62,5 @@ extension NodeStatus {
                 }
             return reason.map { "\(text): \($0)" } ?? text
         }
-
-        private enum CodingKeys: String, CodingKey {
-            case service = "service", node = "node", cause = "cause", state = "state", reason = "reason"
-            case seconds = "seconds"
-        }
     }
 }

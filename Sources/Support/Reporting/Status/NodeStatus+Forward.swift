@@ -55,10 +55,5 @@ extension NodeStatus {
 
         /// The same with the reason.
         package var sentence: String { reason.map { "\(summary): \($0)" } ?? summary }
-
-        private enum CodingKeys: String, CodingKey {
-            case service = "service", state = "state", port = "port", target = "target"
-            case externalAddress = "externalAddress", via = "via", reason = "reason"
-        }
     }
 }

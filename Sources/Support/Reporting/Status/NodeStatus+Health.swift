@@ -60,10 +60,7 @@ extension NodeStatus {
         /// For the page alone: an emoji, or its initials.
         package var mark: String = ""
 
-        private enum CodingKeys: String, CodingKey {
-            case name = "name", object = "object", service = "service", state = "state", reason = "reason"
-            case incident = "incident", suppression = "suppression", url = "url"
-        }
+        private enum CodingKeys: CodingKey { case name, object, service, state, reason, incident, suppression, url }
 
         /// An app that is up, and has no tile.
         package init(name: String, object: String, service: String? = nil) {
@@ -91,10 +88,6 @@ extension NodeStatus {
         /// An entry with these fields.
         package init(name: String, state: Health, reason: String?) {
             (self.name, self.state, self.reason) = (name, state, reason)
-        }
-
-        private enum CodingKeys: String, CodingKey {
-            case name = "name", state = "state", reason = "reason", suppression = "suppression"
         }
     }
 

@@ -50,10 +50,5 @@ extension NodeStatus {
                 }
             return reason.map { "\(text): \($0)" } ?? text
         }
-
-        private enum CodingKeys: String, CodingKey {
-            case node = "node", state = "state", pod = "pod", reason = "reason", services = "services"
-            case hasLocalData = "hasLocalData"
-        }
     }
 }

@@ -11,8 +11,6 @@ package struct NodeStatus: Codable, Hashable {
         var message: String
         /// How long ago it was written, in whole seconds.
         var secondsAgo: Int
-
-        private enum CodingKeys: String, CodingKey { case message = "message", secondsAgo = "secondsAgo" }
     }
 
     /// The addresses that this node has placed on its own interfaces.
@@ -24,8 +22,6 @@ package struct NodeStatus: Codable, Hashable {
 
         /// A status with these values.
         package init(mode: String, addresses: [String]) { (self.mode, self.addresses) = (mode, addresses) }
-
-        private enum CodingKeys: String, CodingKey { case mode = "mode", addresses = "addresses" }
     }
 
     /// Counters of the gossip since the daemon started.
@@ -48,11 +44,6 @@ package struct NodeStatus: Codable, Hashable {
             (received, sent) = (counters.received, counters.sent)
             (undecryptable, malformed) = (counters.undecryptable, counters.malformed)
             (self.strangers, self.unreached) = (strangers, unreached)
-        }
-
-        private enum CodingKeys: String, CodingKey {
-            case received = "received", sent = "sent", undecryptable = "undecryptable", malformed = "malformed"
-            case strangers = "strangers", unreached = "unreached"
         }
     }
 
@@ -80,12 +71,6 @@ package struct NodeStatus: Codable, Hashable {
         package var bfd: String?
         /// Why the last session or attempt ended; nil if none has.
         package var lastError: String?
-
-        private enum CodingKeys: String, CodingKey {
-            case address = "address", port = "port", asn = "asn", state = "state", seconds = "seconds"
-            case announced = "announced", wanted = "wanted", received = "received", capabilities = "capabilities"
-            case bfd = "bfd", lastError = "lastError"
-        }
     }
 
     /// The Kubernetes name of the daemon's node.
@@ -187,15 +172,11 @@ package struct NodeStatus: Codable, Hashable {
         self.page = page
     }
 
-    private enum CodingKeys: String, CodingKey {
-        case node = "node", version = "version", leader = "leader", problems = "problems", incidents = "incidents"
-        case apps = "apps", moreAppsDown = "moreAppsDown", nodes = "nodes", notes = "notes"
-        case trafficWarnings = "trafficWarnings", lastError = "lastError", placement = "placement", cluster = "cluster"
-        case hostAddresses = "hostAddresses", services = "services", servicesCurrent = "servicesCurrent"
-        case others = "others", bypasses = "bypasses", bypassProblem = "bypassProblem", forwards = "forwards"
-        case routes = "routes", forbiddenRoutes = "forbiddenRoutes", risks = "risks", rescheduling = "rescheduling"
-        case pools = "pools", members = "members", gossip = "gossip", gossipTraffic = "gossipTraffic", peers = "peers"
-        case page = "page", notifies = "notifies", notificationProblem = "notificationProblem"
+    private enum CodingKeys: CodingKey {
+        case node, version, leader, problems, incidents, apps, moreAppsDown, nodes, notes, trafficWarnings, lastError
+        case placement, cluster, hostAddresses, services, servicesCurrent, others, bypasses, bypassProblem, forwards
+        case routes, forbiddenRoutes, risks, rescheduling, pools, members, gossip, gossipTraffic, peers, page, notifies
+        case notificationProblem
     }
 }
 

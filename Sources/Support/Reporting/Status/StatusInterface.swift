@@ -13,8 +13,6 @@ package enum StatusInterface {
     struct HistoryReply: Codable, Hashable {
         /// The oldest first.
         var entries: [HistoryEntry]
-
-        private enum CodingKeys: String, CodingKey { case entries = "entries" }
     }
 
     /// The daemon's description of itself as a Varlink server.
