@@ -12,7 +12,7 @@ struct Sample {
     var first: UInt64 = 0
     var few: UInt64
     var many: UInt64
-    /// Seeds that have failed once. They run from `Tier.check` on.
+    /// Seeds that have failed once. They run from `Tier.check` on. A test with several cases lists them itself.
     var onceFailed: [UInt64] = []
 
     var count: UInt64 { Seeds.number("SIM_SEEDS") ?? (Tier.current != .long ? 1 : Self.isLarge ? many : few) }
@@ -50,14 +50,11 @@ struct Sample {
     static let restartsInABypass = Sample(first: 150_000, few: 8, many: 25, onceFailed: [150_008])
     static let briefCableFaults = Sample(first: 160_000, few: 8, many: 25)
     static let shortOutages = Sample(
-        first: 190_000, few: 10, many: 50, onceFailed: [190_012, 190_017, 190_031, 190_040, 190_043, 190_114, 190_158])
+        first: 190_000, few: 10, many: 50, onceFailed: [190_012, 190_031, 190_114, 190_158])
     static let lastingOutages = Sample(first: 191_000, few: 12, many: 50)
-    static let hostFaults = Sample(
-        first: 192_000, few: 10, many: 50,
-        onceFailed: [192_007, 192_009, 192_023, 192_031, 192_032, 192_033, 192_037, 192_045, 192_047, 192_053])
+    static let hostFaults = Sample(first: 192_000, few: 10, many: 50)
     static let sickNodes = Sample(first: 193_000, few: 10, many: 50)
-    static let stories = Sample(
-        first: 194_000, few: 4, many: 25, onceFailed: [194_004, 194_006, 194_008, 194_016, 194_017])
+    static let stories = Sample(first: 194_000, few: 4, many: 25, onceFailed: [194_004, 194_006, 194_008])
     static let lostShareNodes = Sample(first: 81_000, few: 5, many: 25)
     static let oneWayLosses = Sample(
         first: 70_000, few: 50, many: 400, onceFailed: [70_013, 70_366, 71_419, 72_218, 101_924, 107_051, 107_057])

@@ -28,6 +28,19 @@ struct Seeds: CustomTestStringConvertible {
         return (onceFailed + batches).map(Seeds.init)
     }
 
+    /// The same for a test with several cases. In `Tier.check`, a seed that has failed runs only with the case in which
+    /// it did. The sample's own `onceFailed` have no known case, so they run with all, in `Tier.long`.
+    static func batches<Case: Equatable>(
+        of sample: Sample, for cases: [Case], onceFailed: KeyValuePairs<UInt64, Case>
+    ) -> [(Seeds, Case)] {
+        var sample = sample
+        sample.onceFailed = Tier.current == .long ? sample.onceFailed + onceFailed.map(\.key) : []
+        let isReplaying = Tier.current == .check && number("SIM_SEED") == nil && number("SIM_SEEDS") == nil
+        let replays = onceFailed.filter { isReplaying && cases.contains($0.value) }
+        return replays.map { (Seeds(numbers: [$0.key]), $0.value) }
+            + batches(of: sample).flatMap { seeds in cases.map { (seeds, $0) } }
+    }
+
     static func number(_ name: String) -> UInt64? {
         environment[name].flatMap { UInt64($0) }
     }

@@ -6,7 +6,11 @@ import Wire
 
 /// A fault that passes resets no connection, and one that lasts resets them after the grace time.
 @Suite struct ShortOutageTests {
-    @Test(arguments: Seeds.batches(of: .shortOutages), ShortOutage.allCases)
+    static let runs = Seeds.batches(
+        of: .shortOutages, for: ShortOutage.allCases,
+        onceFailed: [190_017: .flappingCable, 190_040: .flappingCable, 190_043: .flappingCable])
+
+    @Test(arguments: runs)
     func aFaultThatPassesDoesNoHarm(seeds: Seeds, outage: ShortOutage) {
         for seed in seeds.numbers { report(outage.harm(seed: seed), seed: seed) }
     }

@@ -8,7 +8,10 @@ import Testing
         ProcessInfo.processInfo.environment["SIM_STORY"] ?? "\($0)" == "\($0)"
     }
 
-    @Test(.slow, arguments: Seeds.batches(of: .stories), stories)
+    static let runs = Seeds.batches(
+        of: .stories, for: stories, onceFailed: [194_016: .wholeSwitch, 194_017: .muteNode])
+
+    @Test(.slow, arguments: runs)
     func thePhoneGetsTheTruth(seeds: Seeds, story: Story) {
         for seed in seeds.numbers {
             guard let falsehood = story.falsehood(seed: seed) else { continue }
