@@ -28,8 +28,18 @@ let alwaysOptimized: [SwiftSetting] = [
 /// only the Makefile's builds in .build-optimized ask for it.
 let optimized = Context.environment["LBD_OPTIMIZE"] == nil ? [] : alwaysOptimized
 
-/// For what runs seldom: a smaller program matters more there than speed.
+/// For what may loop over all Services, but not in a failover: a smaller program matters more there than speed.
 let small: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
+
+/// For what the daemon runs seldom, or on little data. It calls the standard library's generic code instead of getting
+/// specialized copies, and compiles in half the time. Only -Onone does that without naming a pass of the optimizer, but
+/// it doubles the code that is locked in memory.
+let unspecialized: [SwiftSetting] = [
+    .unsafeFlags(["-Osize", "-Xllvm", "-sil-disable-pass=generic-specializer"], .when(configuration: .release))
+]
+
+/// For the commands, which mostly wait for the network.
+let unoptimized: [SwiftSetting] = [.unsafeFlags(["-Onone"], .when(configuration: .release))]
 
 /// A target in Tests/Unit.
 func unitTests(
@@ -66,7 +76,7 @@ let package = Package(
         .target(name: "NetLink", dependencies: ["Wire", "System", "EventLoop", "CLinux"]),
         module("Netfilter", in: "Protocols", dependencies: ["Wire", "System", "EventLoop", "CNftnl"]),
         .target(name: "ARP", dependencies: ["Wire", "System", "EventLoop", "CLinux"], swiftSettings: optimized),
-        module("DHCP", in: "Protocols", dependencies: ["Wire", "System", "EventLoop"], swiftSettings: small),
+        module("DHCP", in: "Protocols", dependencies: ["Wire", "System", "EventLoop"], swiftSettings: unspecialized),
         module("HTTP", in: "Protocols", dependencies: ["Wire", "System", "EventLoop", "CMicrohttpd"]),
         .target(name: "KubeWatch", dependencies: ["Wire", "System", "EventLoop", "CCurl", "CLinux"]),
         module(
@@ -112,7 +122,7 @@ let package = Package(
         module(
             "Reporting", in: "Support",
             dependencies: ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Model"],
-            swiftSettings: small),
+            swiftSettings: unspecialized),
         module("FeatureAPI", in: "Support", dependencies: ["Wire", "EventLoop", "KubeWatch", "Model", "Reporting"]),
         module(
             "MDNS", in: "Features",
@@ -126,14 +136,14 @@ let package = Package(
         module(
             "Ping", in: "Features",
             dependencies: ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "Model", "Reporting", "FeatureAPI"],
-            swiftSettings: small),
+            swiftSettings: unspecialized),
         module(
             "PortMapping", in: "Features",
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "NetLink", "Netfilter", "ARP", "KubeWatch", "Model",
                 "XMLReader", "Reporting", "FeatureAPI", "CCurl", "CLinux",
             ],
-            swiftSettings: small),
+            swiftSettings: unspecialized),
         module(
             "Connections", in: "Features",
             dependencies: [
@@ -144,7 +154,8 @@ let package = Package(
             "Forwarding", in: "Features",
             dependencies: [
                 "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting", "FeatureAPI",
-            ]),
+            ],
+            swiftSettings: unspecialized),
         module(
             "Apps", in: "Features",
             dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
@@ -154,17 +165,17 @@ let package = Package(
             dependencies: [
                 "Wire", "System", "EventLoop", "Model", "YAMLParser", "Config", "Reporting", "FeatureAPI", "CCurl",
             ],
-            swiftSettings: small),
+            swiftSettings: unspecialized),
         module(
             "Rescheduling", in: "Features",
             dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
-            swiftSettings: small),
+            swiftSettings: unspecialized),
         module(
             "Web", in: "Daemon",
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Model", "Config", "Reporting",
             ],
-            resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")], swiftSettings: small),
+            resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")], swiftSettings: unspecialized),
         module(
             "ClusterSetup", in: "Tools",
             dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "Model", "YAMLParser", "Config"],
@@ -173,14 +184,14 @@ let package = Package(
                 .embedInCode("Enrollment/lbd.yaml"), .embedInCode("Enrollment/definitions.yaml"),
                 .embedInCode("Enrollment/reschedule.yaml"),
             ],
-            swiftSettings: small),
+            swiftSettings: unoptimized),
         module(
             "DoctorChecks", in: "Tools",
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "KubeWatch", "Model", "YAMLParser",
                 "Config", "Reporting", "ClusterSetup",
             ],
-            swiftSettings: small),
+            swiftSettings: unoptimized),
         module(
             "Shell", in: "Daemon",
             dependencies: [
@@ -194,7 +205,7 @@ let package = Package(
             dependencies: [
                 "Wire", "System", "EventLoop", "KubeWatch", "Model", "YAMLParser", "Config", "Reporting",
                 "ClusterSetup", "DoctorChecks", "Shell", "CLinux",
-            ], swiftSettings: small),
+            ], swiftSettings: unoptimized),
 
         .target(name: "TestFiles", path: "Tests/Unit/TestFiles"),
         .target(name: "TestStatus", dependencies: ["Reporting"], path: "Tests/Unit/TestStatus"),
