@@ -14,7 +14,7 @@ AS_OWNER := scripts/as-owner
 SWIFT := $(AS_OWNER) swift
 # The Swift tests have two builds: one compiles fast, the other runs fast. Neither is in .build, where -warnings-as-errors
 # would make plain `swift test` compile everything again.
-TEST_FLAGS := --build-tests -Xswiftc -warnings-as-errors
+TEST_FLAGS := --build-tests -debug-info-format none -Xswiftc -warnings-as-errors
 QUICK_TEST := $(AS_OWNER) scripts/swift-test .build-quick
 TIER := long
 OPTIMIZED_TEST = LBD_TIER=$(TIER) $(AS_OWNER) scripts/swift-test .build-optimized
@@ -71,7 +71,7 @@ ARM64_PACKAGES := $(CHECK_PACKAGES) arch-test qemu-user-static qemu-system-arm e
 RELEASE_PACKAGES := $(ARM64_PACKAGES) piuparts
 BENCH_PACKAGES := $(CHECK_PACKAGES) keepalived e2fsprogs
 
-.PHONY: help build release lint format check-quick simulation soak check check-long check-release check-upgrade check-kubeadm check-arm64 fuzzers fuzz interop packaging appliance \
+.PHONY: help build release lint format check-quick simulation soak check check-long check-release check-packages check-soaks check-upgrade check-kubeadm check-arm64 fuzzers fuzz interop packaging appliance \
   bench bench-failover bench-api-server bench-migration soak-alarms soak-calm demo screenshots deb install apt-repo clean root appliance-trixie appliance-bookworm test-systems real-programs packages-build packages-quick packages-check packages-deb packages-bench \
   test quick-tests unit-tests failed-seeds long-tests optimized-tests docs-tests simulation-short always
 
@@ -158,11 +158,10 @@ format: ## put the sources into shape
 	find Package.swift Sources Tests -name '*.swift' -print0 | $(SWIFT_FORMAT) --in-place --parallel
 
 quick-tests: packages-quick
-	$(SWIFT) build $(TEST_FLAGS) --scratch-path .build-quick
+	$(SWIFT) build $(TEST_FLAGS) --scratch-path .build-quick -Xswiftc -gline-tables-only
 
 optimized-tests: packages-build
-	LBD_OPTIMIZE=1 $(SWIFT) build $(TEST_FLAGS) --scratch-path .build-optimized \
-	  -debug-info-format none -Xswiftc -gline-tables-only
+	LBD_OPTIMIZE=$(TIER) $(SWIFT) build $(TEST_FLAGS) --scratch-path .build-optimized
 
 test: quick-tests ## the Swift tests whose names match ONLY=regex, also slow ones
 	LBD_TIER=long $(QUICK_TEST) --filter '$(or $(ONLY),$(error Say which tests, for example: make test ONLY=PingTests))'
@@ -173,16 +172,13 @@ check-quick: quick-tests ## unit tests, the docs, and a few seeds of the simulat
 
 # Without optimization, the seeds take longer than the optimized build. The unit tests share that build.
 unit-tests failed-seeds: TIER := check
-unit-tests: DOCS_BUILD := .build-optimized
-unit-tests: packages-quick optimized-tests
+unit-tests long-tests: DOCS_BUILD := .build-optimized
+unit-tests long-tests: packages-quick optimized-tests
 	$(OPTIMIZED_TEST) --skip '$(SIMULATIONS)'
 	$(DOCS_TEST)
 
 failed-seeds: optimized-tests
 	LBD_TEST_SECONDS=3600 $(OPTIMIZED_TEST) --filter '$(SIMULATIONS)'
-
-long-tests: simulation
-	$(OPTIMIZED_TEST) --skip '$(SIMULATIONS)'
 
 docs-tests: quick-tests
 	$(DOCS_TEST)
@@ -191,7 +187,7 @@ simulation: ## all seeds of the simulation, and the bugs that it has to find (ON
 simulation-short: ## some hundred seeds, and each that has ever failed
 simulation: export SIM_MANY := 1
 simulation simulation-short: optimized-tests
-	LBD_TEST_SECONDS=$(if $(SIM_MANY),7200,2400) $(OPTIMIZED_TEST) --filter '$(or $(ONLY),$(SIMULATIONS))'
+	LBD_TEST_SECONDS=$(if $(SIM_MANY),14400,2400) $(OPTIMIZED_TEST) --filter '$(or $(ONLY),$(SIMULATIONS))'
 	$(AS_OWNER) scripts/check-traces $(if $(SIM_MANY),10,3)
 
 soak: optimized-tests ## SEEDS=n seeds more of the simulation, of each kind, from the seed FROM=k on
@@ -255,23 +251,26 @@ real-programs: root $(PACKAGED) ## the tests of the package and the whole daemon
 	$(MAKE) interop PROGRAM=$(PACKAGED)
 	$(MAKE) --jobs=2 --output-sync=target $(SUITES:%=appliance-%) packaging PROGRAM=$(PACKAGED)
 
-# Builds and the simulation know no clock, so they get the processor time that the tests leave.
+# Builds and the simulation know no clock, so they get the processor time that the other tests leave.
 check: root packages-check ## lint, unit tests, seeds that once failed, the package, and one real test for each kind of fault
-	scripts/meanwhile '$(MAKE) --jobs=2 $(PACKAGED) test-systems' $(MAKE) --jobs=1 lint unit-tests
-	scripts/meanwhile '$(MAKE) $(if $(IS_LONG),long-tests,failed-seeds)' $(MAKE) --jobs=1 real-programs
+	$(MAKE) lint
+	scripts/meanwhile '$(MAKE) --jobs=1 $(if $(IS_LONG),simulation,failed-seeds) $(ALSO_MEANWHILE)' \
+	  sh -c '$(MAKE) --jobs=2 $(PACKAGED) test-systems && $(MAKE) --jobs=1 real-programs $(ALSO)'
+	$(MAKE) $(if $(IS_LONG),long-tests,unit-tests)
 
 check-long: root ## make check with all tests of real programs, Debian 12, and the whole simulation
 	$(MAKE) check VARIANTS=1
 
-check-release: root ## everything, for a release: check-long, clean builds, fuzzing, upgrades, piuparts, arm64, false alarms
-	$(MAKE) deb CLEAN=1
-	$(MAKE) check-long
+check-release: root ## for a release: check-long, with fuzzing, the upgrade and kubeadm
+	$(MAKE) check VARIANTS=1 ALSO='check-upgrade check-kubeadm' ALSO_MEANWHILE=fuzzers
 	$(MAKE) fuzz
-	$(MAKE) check-upgrade
-	$(MAKE) check-kubeadm
+
+check-packages: root packages-check ## after a change to the packaging: clean and reproducible builds, piuparts, README on bare systems (ONLY=name)
 	@scripts/install-packages $(RELEASE_PACKAGES)
-	cd Tests/Packaging && $(PYTEST) --timeout=14400 --durations=5 release
-	$(MAKE) check-arm64
+	$(MAKE) deb CLEAN=1
+	cd Tests/Packaging && $(PYTEST) $(NAMED) --timeout=14400 --durations=5 release
+
+check-soaks: root ## soak-calm and soak-alarms: no address changes its owner without need
 	$(MAKE) soak-calm
 	$(MAKE) soak-alarms
 

@@ -16,17 +16,20 @@ func module(
         swiftSettings: swiftSettings)
 }
 
-/// Optimizes in a debug build too. A whole module at once, with line numbers as the only debug information, compiles
-/// and runs faster than file by file.
+/// Optimizes in a debug build too. A whole module at once, and without debug information, compiles and runs faster than
+/// file by file.
 let alwaysOptimized: [SwiftSetting] = [
     .unsafeFlags(
-        ["-O", "-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2", "-gline-tables-only"],
+        ["-O", "-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2", "-gnone"],
         .when(configuration: .debug))
 ]
 
 /// For what the simulation runs a million times. It runs some twenty times faster and compiles several times slower, so
 /// only the Makefile's builds in .build-optimized ask for it.
 let optimized = Context.environment["LBD_OPTIMIZE"] == nil ? [] : alwaysOptimized
+
+/// For tests of which only the long ones need optimization.
+let optimizedIfLong = Context.environment["LBD_OPTIMIZE"] == "long" ? alwaysOptimized : []
 
 /// For what may loop over all Services, but not in a failover: a smaller program matters more there than speed.
 let small: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
@@ -213,15 +216,15 @@ let package = Package(
         .target(name: "TestTier", path: "Tests/Unit/TestTier"),
         unitTests("WireTests", dependencies: ["Wire", "Crypto"]),
         unitTests("VarlinkTests", dependencies: ["Varlink", "Wire"]),
-        unitTests("HeartbeatTests", dependencies: ["Heartbeat", "Wire"], swiftSettings: optimized),
+        unitTests("HeartbeatTests", dependencies: ["Heartbeat", "Wire"], swiftSettings: optimizedIfLong),
         unitTests(
             "BGPTests", dependencies: ["BGP", "Wire", "System", "EventLoop", "TestClock"],
-            swiftSettings: optimized),
+            swiftSettings: optimizedIfLong),
         unitTests(
             "SWIMTests", dependencies: ["SWIM", "Wire", "Crypto", "System", "EventLoop", "TestClock"],
             // Read from where they are.
             exclude: ["Captures"],
-            swiftSettings: optimized),
+            swiftSettings: optimizedIfLong),
         unitTests("HouseTests", dependencies: ["TestFiles"]),
         unitTests("SystemTests", dependencies: ["System", "Wire"]),
         unitTests("EventLoopTests", dependencies: ["EventLoop", "System", "Wire"]),

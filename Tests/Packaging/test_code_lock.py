@@ -3,24 +3,30 @@
 from __future__ import annotations
 
 import re
-import shutil
 from pathlib import Path
 
-from booted import Booted
-from debian import Package, run
+import pytest
+from debian import run
+from lab.fixtures import nodes_alone
 from lab.waiting import eventually
 
 
-def test_only_the_code_of_the_daemon_is_read(booted: Booted, package: Package, unpacked: Path, tmp_path: Path) -> None:
-    """The program's code has two sections. All of the first is in memory, and most of the second is not."""
-    sections = run("size", "-A", unpacked / "usr/bin/lbd").stdout
+def test_only_the_code_of_the_daemon_is_read(unpacked: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The program's code has two sections. All of the first is in memory, and most of the second is not.
+
+    The daemon runs outside a container, where it would not be allowed to lock memory."""
+    program = unpacked / "usr/bin/lbd"
+    sections = run("size", "-A", program).stdout
     needed, unused = (int(re.search(rf"(?m)^{name} +(\d+)", sections)[1]) for name in (".text", ".text.unlocked"))
-    shutil.copy(package.path, tmp_path)
-    booted.run("dpkg", "--install", f"/mnt/{package.path.name}")
+    monkeypatch.setenv("LBD_BINARY", str(program))
+    with nodes_alone(tmp_path, "gooseberry") as (node,):
+        node.start()
 
-    def resident_bytes() -> int:
-        smaps = booted.run("cat", f"/proc/{booted.property('MainPID')}/smaps")
-        return 1024 * sum(map(int, re.findall(r"(?ms) r-xp [^\n]*/usr/bin/lbd$.*?^Rss: +(\d+)", smaps)))
+        def locked_bytes() -> int:
+            smaps = Path(f"/proc/{node.process.pid}/smaps").read_text()
+            parts = re.findall(r"(?ms) r-xp [^\n]*/usr/bin/lbd$.*?^Rss: +(\d+).*?^VmFlags:([^\n]*)", smaps)
+            return 1024 * sum(int(size) for size, flags in parts if "lo" in flags.split())
 
-    eventually("the daemon's code is read", lambda: resident_bytes() >= needed)
-    assert resident_bytes() < needed + unused / 2
+        eventually("the daemon's code is locked", lambda: locked_bytes() >= needed)
+        node.status()
+        assert locked_bytes() < needed + unused / 2

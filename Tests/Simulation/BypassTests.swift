@@ -15,7 +15,7 @@ import Wire
     private static let recovery = Duration.seconds(145)
 
     /// Hosts lose power, reboot and lose their links, the control plane among them, while daemons fail too.
-    @Test(arguments: Seeds.batches(of: .pods)) func theRulesHoldWhenHostsFail(seeds: Seeds) {
+    @Test(.slow, arguments: Seeds.batches(of: .pods)) func theRulesHoldWhenHostsFail(seeds: Seeds) {
         for seed in seeds.numbers {
             var scenario = Scenario()
             scenario.useFailingHosts(seed % 4 == 3 ? .drizzle : .fair)
@@ -64,7 +64,7 @@ import Wire
         }
     }
 
-    @Test(arguments: Seeds.batches(of: .reboots)) func aPlannedRebootLosesNoRequest(seeds: Seeds) {
+    @Test(.slow, arguments: Seeds.batches(of: .reboots)) func aPlannedRebootLosesNoRequest(seeds: Seeds) {
         for seed in seeds.numbers {
             var (world, index) = Self.world(seed: seed)
             world.reboot(index)
@@ -80,7 +80,7 @@ import Wire
 
     /// Another node's daemon is restarted while a node is off or starts its pods. In half of the runs that node has
     /// the control plane.
-    @Test(arguments: Seeds.batches(of: .restartsInABypass)) func aRestartKeepsTheBypass(seeds: Seeds) {
+    @Test(.slow, arguments: Seeds.batches(of: .restartsInABypass)) func aRestartKeepsTheBypass(seeds: Seeds) {
         for seed in seeds.numbers {
             var (world, index) = Self.world(seed: seed)
             index = world.controlPlane ?? index

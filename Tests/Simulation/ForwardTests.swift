@@ -1,4 +1,5 @@
 import KubeWatch
+import TestTier
 import Testing
 import Wire
 
@@ -19,11 +20,11 @@ import Wire
         }
     }
 
-    @Test(arguments: Seeds.batches(of: .forwards)) func noOtherServiceGetsAForwardedPort(seeds: Seeds) {
+    @Test(.slow, arguments: Seeds.batches(of: .forwards)) func noOtherServiceGetsAForwardedPort(seeds: Seeds) {
         run(seeds) { $0.useForwards() }
     }
 
-    @Test(arguments: Seeds.batches(of: .leasedForwards)) func aForwardedAddressStaysLeased(seeds: Seeds) {
+    @Test(.slow, arguments: Seeds.batches(of: .leasedForwards)) func aForwardedAddressStaysLeased(seeds: Seeds) {
         run(seeds) {
             $0.useForwards()
             $0.useDHCP()
@@ -37,7 +38,7 @@ import Wire
     }
 
     /// The successor waits through a restart of all daemons, and then until the forward has expired.
-    @Test(arguments: Seeds.batches(of: .deadRouters)) func aForwardOnADeadRouterExpires(seeds: Seeds) throws {
+    @Test(.slow, arguments: Seeds.batches(of: .deadRouters)) func aForwardOnADeadRouterExpires(seeds: Seeds) throws {
         for seed in seeds.numbers {
             var scenario = Scenario()
             (scenario.hasForwards, scenario.weather, scenario.nodeCounts) = (true, .fair, 2...3)

@@ -21,7 +21,7 @@ import Wire
     }
 
     /// Beside Services, and beside all other faults.
-    @Test(arguments: Seeds.batches(of: .hostAddresses)) func theRulesHoldForHostAddresses(seeds: Seeds) {
+    @Test(.slow, arguments: Seeds.batches(of: .hostAddresses)) func theRulesHoldForHostAddresses(seeds: Seeds) {
         run(seeds, hasCluster: true)
     }
 

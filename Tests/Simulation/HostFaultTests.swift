@@ -1,3 +1,4 @@
+import TestTier
 import Testing
 
 /// Addresses fail over quickly when a host is gone, and not at all when it is not.
@@ -10,7 +11,7 @@ import Testing
             192_047: .secondSwitch, 192_053: .secondSwitch,
         ])
 
-    @Test(arguments: runs)
+    @Test(.slow, arguments: runs)
     func onlyALostHostCausesAQuickFailover(seeds: Seeds, fault: HostFault) {
         for seed in seeds.numbers {
             guard let harm = fault.harm(seed: seed) else { continue }

@@ -8,7 +8,7 @@ import Wire
 /// A node announces an address only while it can forward the traffic, provided that another node can.
 @Suite struct KubeProxyTests {
     /// Beside all other faults kube-proxies die and come back, and are missing at boots.
-    @Test(arguments: Seeds.batches(of: .kubeProxies)) func theRulesHoldWhereKubeProxiesDie(seeds: Seeds) {
+    @Test(.slow, arguments: Seeds.batches(of: .kubeProxies)) func theRulesHoldWhereKubeProxiesDie(seeds: Seeds) {
         var scenario = Scenario()
         scenario.hasKubeProxies = true
         for seed in seeds.numbers {

@@ -1,4 +1,5 @@
 import Liveness
+import TestTier
 import Testing
 import Wire
 
@@ -10,7 +11,7 @@ import Wire
         of: .shortOutages, for: ShortOutage.allCases,
         onceFailed: [190_017: .flappingCable, 190_040: .flappingCable, 190_043: .flappingCable])
 
-    @Test(arguments: runs)
+    @Test(.slow, arguments: runs)
     func aFaultThatPassesDoesNoHarm(seeds: Seeds, outage: ShortOutage) {
         for seed in seeds.numbers { report(outage.harm(seed: seed), seed: seed) }
     }

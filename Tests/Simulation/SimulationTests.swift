@@ -26,7 +26,7 @@ import Wire
     }
 
     /// Writes may come into effect a minute late: what they spoil is repaired within five seconds.
-    @Test(arguments: Seeds.batches(of: .lateWrites))
+    @Test(.slow, arguments: Seeds.batches(of: .lateWrites))
     func theRulesHoldAgainSoonWhenWritesComeLate(seeds: Seeds) {
         var scenario = Scenario()
         scenario.hasLateWrites = true
@@ -36,7 +36,7 @@ import Wire
 
     /// MetalLB's controller comes and goes: it and lbd's leader never allocate at a time, and no address is given
     /// twice.
-    @Test(arguments: Seeds.batches(of: .besideMetalLB))
+    @Test(.slow, arguments: Seeds.batches(of: .besideMetalLB))
     func theRulesHoldBesideMetalLB(seeds: Seeds) {
         var scenario = Scenario()
         scenario.hasMetalLB = true
@@ -44,7 +44,7 @@ import Wire
     }
 
     /// The router's DHCP server gives the addresses, as after `lbd enroll --dhcp`: the current leader renews them.
-    @Test(arguments: Seeds.batches(of: .leased))
+    @Test(.slow, arguments: Seeds.batches(of: .leased))
     func theRulesHoldWithAddressesFromTheRouter(seeds: Seeds) {
         var scenario = Scenario()
         scenario.useDHCP()
@@ -52,7 +52,7 @@ import Wire
     }
 
     /// Addresses are announced to a router by BGP: after all faults it reaches each by all nodes that can serve it.
-    @Test(arguments: Seeds.batches(of: .routed))
+    @Test(.slow, arguments: Seeds.batches(of: .routed))
     func theRouterHasARouteToEachServingNode(seeds: Seeds) {
         var scenario = Scenario()
         scenario.hasRouter = true
@@ -62,7 +62,7 @@ import Wire
     }
 
     /// MetalLB's custom resources come late, go, and come back within a minute: no address moves.
-    @Test(arguments: Seeds.batches(of: .resources))
+    @Test(.slow, arguments: Seeds.batches(of: .resources))
     func noAddressMovesWhileResourcesAreAway(seeds: Seeds) {
         var scenario = Scenario()
         scenario.hasResources = true

@@ -1,6 +1,6 @@
 """Looks for false alarms: a busy machine, a lossy network and disks that stall, and nothing that fails.
 
-Everything is in network namespaces of this machine. Started by `sudo make soak-alarms`, and by `make check-release`;
+Everything is in network namespaces of this machine. Started by `sudo make soak-alarms`, and by `make check-soaks`;
 MINUTES is 30 unless told otherwise. Exit status 1: an address of lbd changed its owner, a node was bypassed, or a
 connection broke; else 0. keepalived, with adverts each 0.1 s beside it, is not judged.
 """

@@ -10,7 +10,12 @@ import Wire
 /// One Balancer in a fake environment: a clock that the test advances, and an API server that carries out writes to
 /// Leases, Events and relists at once. Writes to a Service's status are left to the test unless `answersStatus` is set.
 struct Rig: Clocked {
-    var node: LoadBalancer
+    /// On the heap: the compiler copies an inline Balancer field by field, which makes these tests slow to build.
+    private var boxed: [LoadBalancer]
+    var node: LoadBalancer {
+        get { boxed[0] }
+        set { boxed[0] = newValue }
+    }
     var now = Instant.zero
     var answersStatus = true
     var answersLeases = true
@@ -56,7 +61,7 @@ struct Rig: Clocked {
         _ settings: Settings = Settings(nodeName: "pi1", installationID: "a"), saved: Saved? = nil,
         handover: RestartHandover? = nil, at now: Instant = .zero, links: [Link]? = [link()]
     ) {
-        node = LoadBalancer(settings)
+        boxed = [LoadBalancer(settings)]
         self.now = now
         send(.started(saved: saved, handover: handover))
         if let links { send(.links(links)) }
@@ -99,7 +104,7 @@ struct Rig: Clocked {
         inbox.append(event)
         guard inbox.count == 1 else { return }
         while let event = inbox.first {
-            for directive in node.handle(event, at: now, using: &rng, changes: &changes) {
+            for directive in boxed[0].handle(event, at: now, using: &rng, changes: &changes) {
                 directives.append(directive)
                 switch directive {
                 case .wake(let at): wakeAt = at

@@ -1,5 +1,6 @@
 import Foundation
 import Model
+import TestTier
 import Testing
 
 @testable import Config
@@ -70,7 +71,7 @@ import Testing
         }
     }
 
-    @Test func aLargeFileIsAnErrorOnlyIfItHasPools() throws {
+    @Test(.slow) func aLargeFileIsAnErrorOnlyIfItHasPools() throws {
         let padding = String(repeating: "# \(String(repeating: "x", count: 1_000))\n", count: 1_100)
         let definition = "kind: CustomResourceDefinition\nspec:\n  names:\n    kind: IPAddressPool\n"
         let lines = try check(["a.yaml": Self.whole, "b.yaml": padding + definition, "c.yaml": padding + Self.pool()])

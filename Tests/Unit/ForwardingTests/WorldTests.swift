@@ -1,3 +1,4 @@
+import TestTier
 import Testing
 
 @testable import Forwarding
@@ -6,7 +7,7 @@ import Testing
 @Suite struct WorldTests {
     private static let seeds: Range<UInt64> = 0..<100
 
-    @Test func onlyANodeThatIsWorseOffReportsADefect() {
+    @Test(.slow) func onlyANodeThatIsWorseOffReportsADefect() {
         var found = 0
         for seed in Self.seeds {
             var world = World(seed: seed)

@@ -203,7 +203,7 @@ import Wire
     }
 
     /// Nodes that are virtual machines on one host can pause together, at any point between two heartbeats.
-    @Test(arguments: [100, 140, 160, 200, 300, 2_000] as [Int64])
+    @Test(.slow, arguments: [100, 140, 160, 200, 300, 2_000] as [Int64])
     func aPauseOfAllNodesCausesNoFailover(pauseMilliseconds: Int64) {
         let names = ["pi1", "pi2", "pi3"]
         for seed in 1...40 as ClosedRange<UInt64> {
