@@ -178,7 +178,7 @@ let package = Package(
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Model", "Config", "Reporting",
             ],
-            resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")], swiftSettings: unspecialized),
+            resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")], swiftSettings: small),
         module(
             "ClusterSetup", in: "Tools",
             dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "Model", "YAMLParser", "Config"],
