@@ -114,8 +114,12 @@ def test_the_radio_is_the_reserve_of_the_cable(standin_cluster: Callable[..., Cl
         packet = cluster.sniffer.wait_for_answer(address, HANG_SECONDS, since=pulled, other_than=host.mac)
         assert packet.sender_mac == radio
         time.sleep(2)
-        with Asking(cluster.lan.client, [address], 0.1) as client:
+        with Asking(cluster.lan.client, [address]) as client:
+            # As on a busy node, requests wait in the radio's socket when the daemon learns of the cable.
+            owner.freeze()
             cluster.lan.set_cable(owner.name, True)
+            time.sleep(0.1)
+            owner.thaw()
             eventually("the cable alone answers", lambda: _settles_on(cluster, address, owner))
             client.assert_all_answered()
 

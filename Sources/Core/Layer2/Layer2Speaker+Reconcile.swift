@@ -140,10 +140,11 @@ extension Layer2Speaker {
         let change = announcer.setAnnouncementAndDiffInterfaces(new, for: address, at: turn.now)
         turn.changes.insert(.owned)
         if new == nil, !ownership.isConflicted(address) { conflicts.forget(address) }
-        // At other times than a shutdown, the process may have been paused and the waiting requests may be old.
-        if state.lifecycle.isLeaving, !change.released.isEmpty { turn.emit(.network(.answerWaiting)) }
-        for index in change.released { turn.emit(.network(.release(ScopedAddress(address, on: index)))) }
+        // The new interface first, so that each request reaches an open socket.
         for index in change.taken { turn.emit(.network(.take(ScopedAddress(address, on: index)))) }
+        // If the address goes away without a shutdown, the process may have been paused and the requests may be old.
+        if new != nil || state.lifecycle.isLeaving, !change.released.isEmpty { turn.emit(.network(.answerWaiting)) }
+        for index in change.released { turn.emit(.network(.release(ScopedAddress(address, on: index)))) }
         let (before, after) = (old?.services ?? [], new?.services ?? [])
         if old == nil || new == nil || !change.taken.isEmpty {
             logAnnouncement(new, at: address, services: new?.services ?? before, state.networks, in: &turn)

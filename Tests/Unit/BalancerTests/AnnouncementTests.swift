@@ -97,8 +97,10 @@ import Wire
         // The wired interface gets its address a little later.
         rig.send(.links([radio, Rig.link(2, "eth0", "fe80::1/64")]))
         rig.send(.links([radio, Rig.link()]))
-        #expect(rig.claims == [claim("192.168.1.240")])
-        #expect(rig.releases == [claim("192.168.1.240", on: 1)])
+        let (cable, wifi) = (try #require(claim("192.168.1.240")), try #require(claim("192.168.1.240", on: 1)))
+        let move: [NetworkDirective] = [.take(cable), .answerWaiting, .release(wifi)]
+        #expect(rig.networkDirectives.filter(move.contains) == move)
+        #expect(rig.claims.count == 1 && rig.releases.count == 1)
         #expect(!rig.networkDirectives.contains(.answer(false)), "it was there all the time")
     }
 

@@ -31,7 +31,7 @@ public enum NetworkDirective: Hashable, Sendable {
     case defend(ScopedAddress)
     /// Announce all claims again: clients may have learnt another node's MAC address.
     case announceAll
-    /// Reply to the requests that wait in the sockets: the new owner will not see them.
+    /// Reply to the requests that wait in the sockets: the new owner, or the new interface, will not see them.
     case answerWaiting
     /// Stop announcing an address.
     case release(ScopedAddress)

@@ -21,7 +21,7 @@ final class HostCheck {
     private let onResult: (CheckResult) -> Void
     private var timer: EventLoop.Timer?
     private var timing = HealthCheckTiming()
-    private var claims: Set<IPAddress> = []
+    private var claims: Set<ScopedAddress> = []
     /// When the running check began; nil if there is none.
     private var askedAt: Instant?
     private var connection: TCPProbe?
@@ -52,8 +52,8 @@ final class HostCheck {
     /// Checks more often while this node announces an address of the entry.
     func adjustCheckRate(for directive: NetworkDirective) {
         switch directive {
-        case .take(let claim) where entry.addresses.contains(claim.address): claims.insert(claim.address)
-        case .release(let claim): claims.remove(claim.address)
+        case .take(let claim) where entry.addresses.contains(claim.address): claims.insert(claim)
+        case .release(let claim): claims.remove(claim)
         default: return
         }
         guard timing.isUrgent == claims.isEmpty else { return }
