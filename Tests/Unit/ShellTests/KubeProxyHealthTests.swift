@@ -1,5 +1,6 @@
 import EventLoop
 import System
+import TestTier
 import Testing
 import Wire
 
@@ -74,7 +75,7 @@ import Wire
         alarm.disarm()
     }
 
-    @Test func healthIsPolledAndChangesAreReported() throws {
+    @Test(.slow) func healthIsPolledAndChangesAreReported() throws {
         let loop = try Loop()
         let server = try Server(Self.answer("200 OK"))
         try server.open(on: loop)
@@ -89,7 +90,7 @@ import Wire
         withExtendedLifetime(health) {}
     }
 
-    @Test(arguments: [false, true]) func aConnectionIsKeptUntilTheServerClosesIt(closes: Bool) throws {
+    @Test(.slow, arguments: [false, true]) func aConnectionIsKeptUntilTheServerClosesIt(closes: Bool) throws {
         let loop = try Loop()
         let server = try Server(Self.answer("200 OK"))
         server.closes = closes
@@ -102,7 +103,7 @@ import Wire
         withExtendedLifetime(health) {}
     }
 
-    @Test func theRulesArePolledUntilTheyAreFound() throws {
+    @Test(.slow) func theRulesArePolledUntilTheyAreFound() throws {
         let loop = try Loop()
         let (server, metrics) = (try Server(Self.answer("200 OK")), try Server(Self.answer("404 Not Found")))
         for each in [server, metrics] { try each.open(on: loop) }
@@ -130,7 +131,7 @@ import Wire
     }
 
     /// A host may be busy.
-    @Test func aSlowResponseIsWaitedFor() throws {
+    @Test(.slow) func aSlowResponseIsWaitedFor() throws {
         let loop = try Loop()
         let server = try Server(nil)
         try server.open(on: loop)
