@@ -125,7 +125,7 @@ let package = Package(
         module(
             "Reporting", in: "Support",
             dependencies: ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Model"],
-            swiftSettings: unspecialized),
+            swiftSettings: small),
         module("FeatureAPI", in: "Support", dependencies: ["Wire", "EventLoop", "KubeWatch", "Model", "Reporting"]),
         module(
             "MDNS", in: "Features",
@@ -157,8 +157,7 @@ let package = Package(
             "Forwarding", in: "Features",
             dependencies: [
                 "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting", "FeatureAPI",
-            ],
-            swiftSettings: unspecialized),
+            ]),
         module(
             "Apps", in: "Features",
             dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
