@@ -34,18 +34,18 @@ extension AddressController {
     ) -> [Result] {
         // Only positions are collected: copies of thousands of Services would take megabytes.
         let services = state.cluster.services
-        let positions = services.indices.filter { serves(services[$0].value) }
-            .sorted { services[$0].key < services[$1].key }
+        let keys = services.keys
+        let positions = keys.indices.filter { serves(services.values[$0]) }.sorted { keys[$0] < keys[$1] }
         // Most Services have what they ask for. Only the others get a trial decision.
         var open: [Service] = []
         for position in state.lifecycle.isCurrent && !isLeader ? positions : [] {
-            let service = services[position].value
+            let service = services.values[position]
             if !holdsRequestedAddressesAlone(makeCase(service)) { open.append(service) }
         }
         let failures = allocator.allocationFailures(for: open, at: now)
         let isMetalLBAnnouncing = isMetalLBAnnouncingOutsideGossip(state, nodes)
         func status(at position: [ObjectKey: Service].Index) -> AssignmentStatus {
-            let one = makeCase(services[position].value)
+            let one = makeCase(services.values[position])
             let isNew = waitTime(one.service.metadata.key) ?? Self.assignmentTime < Self.assignmentTime
             var failure = failures[one.service.metadata.key]
             // Only the leader knows that it leaves a status to another controller. On the other nodes the trial ends
@@ -104,7 +104,7 @@ extension AddressController {
         guard allocator.hasPools else { return "there are no pools yet" }
         let (service, assignment) = (one.service, one.assignment)
         // Another node is in the address's network, though this one is not.
-        if assignment.assigned.gone.contains(where: allocator.hasLiveNodeInNetwork) { return nil }
+        for address in assignment.assigned.gone where allocator.hasLiveNodeInNetwork(of: address) { return nil }
         if assignment == .vacant, service.isBeingDeleted { return "it is being deleted" }
         if let reason { return reason.description }
         if assignment == .foreign {
