@@ -46,8 +46,13 @@ struct ClientTable {
 
     /// All clients that have not expired, most recently seen first.
     func unexpiredClients(at now: Instant) -> [Client] {
-        entries.values.joined().map(\.value.client).filter { !Self.isExpired($0, at: now) }
-            .sorted(by: Client.isSeenMoreRecently)
+        clientsByRecency.filter { !Self.isExpired($0, at: now) }
+    }
+
+    private var clientsByRecency: [Client] {
+        var clients = entries.values.joined().map(\.value.client)
+        clients.sort(by: Client.isSeenMoreRecently)
+        return clients
     }
 
     /// The clients of `address` that have not expired, in no order.
@@ -161,8 +166,7 @@ struct ClientTable {
     /// Evicts the least recently seen eighth of the table, so that not every new client causes an eviction.
     private mutating func evictOldestClients() {
         visitCount &+= count
-        let clients = entries.values.joined().map(\.value.client).sorted(by: Client.isSeenMoreRecently)
-        for client in clients.suffix(Self.limit / 8) {
+        for client in clientsByRecency.suffix(Self.limit / 8) {
             entries[client.id.address]?[client.id.host] = nil
             if entries[client.id.address]?.isEmpty == true { entries[client.id.address] = nil }
             unpublished.remove(client.id)

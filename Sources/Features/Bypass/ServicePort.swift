@@ -71,13 +71,12 @@ extension ServicePort {
     ) -> [ServicePort] {
         guard !failed.isEmpty else { return [] }
         let (reader, known) = (Reader(routing, surroundings), history.services)
-        return routing.slices.byService
-            .filter { key, slices in
-                known.contains(key)
-                    || slices.contains { $0.endpoints.contains { reader.node(of: $0).map(failed.contains) ?? false } }
-            }
-            .sorted { $0.key < $1.key }
-            .flatMap { key, slices in routing.services[key].map { reader.ports(of: $0, slices) } ?? [] }
+        var affected: [(key: ObjectKey, value: [EndpointSlice])] = routing.slices.byService.filter { key, slices in
+            known.contains(key)
+                || slices.contains { $0.endpoints.contains { reader.node(of: $0).map(failed.contains) ?? false } }
+        }
+        affected.sort { $0.key < $1.key }
+        return affected.flatMap { key, slices in routing.services[key].map { reader.ports(of: $0, slices) } ?? [] }
     }
 }
 

@@ -34,7 +34,8 @@ extension OwnerRecords {
     static func encode(_ entries: Entries, maximumBytes: Int) -> [[UInt8]] {
         var parts: [[UInt8]] = []
         for (owner, group) in Dictionary(grouping: entries, by: \.record.owner).sorted(by: { $0.key < $1.key }) {
-            var rest = group.sorted { $0.address < $1.address }[...]
+            var rest = group[...]
+            rest.sort { $0.address < $1.address }
             while !rest.isEmpty {
                 var writer = ByteWriter(capacity: 64)
                 writer.write(nodeName: owner)
