@@ -4,6 +4,8 @@ SECTIONS {
     /* The range begins with the tables for unwinding, which only a backtrace reads. */
     HIDDEN(lbd_unlocked_start = ADDR(.eh_frame_hdr));
     *libFoundationEssentials.a:BuiltInUnicodeScalarSet*(.rodata)
+    /* The names of Unicode's characters, and the words that they are made of. */
+    *(.rodata.*_swift_stdlib_names* .rodata.*_swift_stdlib_words .rodata.*_swift_stdlib_word_indices)
   }
   .text.unlocked : {
     /* By the names of the functions: an object file also holds generic code that the daemon shares. */

@@ -21,7 +21,7 @@ from .table import Row, beside
 NODES = ("gooseberry", "blackberry", "raspberry", "cloudberry", "elderberry", "mulberry", "strawberry")
 SIZES = (3, 7)
 SERVICES = 10
-_AIMS = {"core_percent": "the last release's", "anonymous_mb": "5 MB", "resident_mb": "45 MB"}
+_AIMS = {"core_percent": "the last release's", "anonymous_mb": "5 MB", "resident_mb": "33 MB"}
 _SETTLE_SECONDS = 70
 """Until the leader has probed its addresses, and the owners have repeated their announcements."""
 
